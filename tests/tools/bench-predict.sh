@@ -19,6 +19,17 @@ grep -q "2-bit boundaries, 4 layer groups" "$work/out" || fail "no layer groups:
 grep -q "links: 10 Gbit/s" "$work/page.html" || fail "the page lacks the assumptions"
 grep -q "pdadmm: from .* at 4\." "$work/page.html" || fail "the page has no plot"
 
+# ---- every speedup is over one host with backpropagation, and the last sentence names the best ----
+tail -n 1 "$work/out" | grep -qE '^Fastest is [a-z]+: speedup [0-9.]+ on 4 hosts, if .* 20 ms \(see --compute\)' ||
+    fail "no conclusion: $(<"$work/out")"
+shared=(predict "${job[@]}" "${core[@]}" --hosts "1,4" --ranks-per-host 2 --link "10gbit,25us")
+holds "rows[0]['speedup'] == 1 and all(near(x['speedup'] * x['step_ms'], x['hosts'] * rows[0]['step_ms'])
+    for x in rows if x['strategy'] != 'async') and r['notes'][-1] == r['conclusion']" "${shared[@]}"
+holds "{'layerwise', 'dladmm'} < {x['exchange'] for x in rows} and all(near(x['speedup'] * y['samples_per_s'], x['samples_per_s'])
+    for x in rows for y in rows if (y['ranks'], y['exchange']) == (2, 'allreduce')) and 'on 4 hosts' in r['notes'][-1]" "${shared[@]}" --all
+holds "'no gain' in r['conclusion'] and '--link' in r['conclusion']" \
+    predict "${job[@]}" "${core[@]}" --hosts 2 --link 1mbit,1s --strategy allreduce
+
 # ---- predicted against simulated, with a slow host and with shared links ----
 for net in sim:ranks=4,beta=4e-7,slow_node=2,slow_factor=5 sim:ranks=4,node=2,beta=8e-7; do
     "$TALLY" bench exchange "${job[@]}" --comm $net --repeats 24 --quiet --json >"$work/seen" || fail "exchange on $net"

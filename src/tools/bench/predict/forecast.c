@@ -1,7 +1,9 @@
 /* forecast.c — the table and the notes of `tally bench predict`. */
 
+#include "base/digits.h"
 #include "base/text.h"
 #include "tools/bench/predict/predict.h"
+#include "tools/console/words.h"
 
 #include <math.h>
 #include <stdarg.h>
@@ -44,6 +46,40 @@ static const cli_column *choose_columns(bench_predictor *b, cli_style style)
     return b->columns;
 }
 
+/* The throughput of a full-batch trainer says least about its progress, so any other row is better. */
+double bench_rank_row(bench_predictor *b, const bench_step *s, int ranks)
+{
+    const int lead = !b->best.cost.workers - !s->cost.workers;
+
+    if (b->best_ranks <= b->base_ranks && ranks > b->best_ranks) b->best.name = NULL;
+    if (!b->best.name || lead > 0 || (lead == 0 && s->samples > b->best.samples)) {
+        b->best = *s;
+        b->best_ranks = ranks;
+    }
+    return s->samples / b->one_host;
+}
+
+/* A speedup follows the compute time.  If that is given, the larger part of a step decides. */
+json_t *bench_conclusion(const bench_predictor *b)
+{
+    const bench_step *s = &b->best;
+    const int nodes = bench_network_of(&b->cluster, b->best_ranks).nodes;
+    const int count = nodes > 1 ? nodes : b->best_ranks;
+    char time[CLI_QUANTITY_MOST], basis[96];
+
+    if (!(s->samples / b->one_host > 0)) return NULL;
+    snprintf(basis, sizeof basis, "a step computes for %s (see --compute)",
+             cli_words_seconds(b->plan.compute, time));
+    return json_sprintf("Fastest is %s: %sspeedup %s on %d %s%s, if %s.", s->name,
+                        s->samples > b->one_host ? "" : "no gain, ",
+                        TALLY_DIGITS(s->samples / b->one_host, 3), count,
+                        auto_host_word(nodes), tally_text_plural((uint64_t)count),
+                        !b->plan.is_compute_given || s->compute > s->step / 2 ? basis
+                        : s->work > s->step / 4
+                            ? "encoding is as fast as assumed (see --threads)"
+                            : "the links are as fast as assumed (see --link)");
+}
+
 static void write_row(bench_predictor *b, int ranks, const bench_step *o, double best)
 {
     enum { NAME = 1 };
@@ -59,7 +95,7 @@ static void write_row(bench_predictor *b, int ranks, const bench_step *o, double
         1e3 * o->step,
         1e3 * o->step,
         o->samples,
-        o->speedup,
+        bench_rank_row(b, o, ranks),
         figures.efficiency,
         o->cost.workers ? best / o->samples : (double)NAN,
         step_cost_communication(&o->cost).bytes,
@@ -88,10 +124,11 @@ static void note(bench_predictor *b, const char *format, ...)
     va_end(arguments);
 }
 
-/* Notes the fastest exchange, and those that give no speedup. */
+/* Notes the fastest exchange, and the data-parallel ones that give no speedup. */
 static void note_speedup(bench_predictor *b, int ranks, const bench_step *rows,
                          int count, double *best, int *best_ranks)
 {
+    const char *base = b->base_ranks > 1 ? "host" : "rank";
     char slower[384] = "";
     size_t used = 0;
 
@@ -108,18 +145,18 @@ static void note_speedup(bench_predictor *b, int ranks, const bench_step *rows,
         note(b, "warning: %d ranks share %.0f samples: %.0f of them have none", ranks,
              b->plan.batch, ranks - b->plan.batch);
     for (int k = 0; k < count; k++)
-        if (rows[k].speedup <= 1)
+        if (rows[k].samples <= b->one_host && rows[k].cost.workers && !rows[k].stages)
             tally_text_append(slower, sizeof slower, &used, "%s%s", used ? ", " : "",
                               rows[k].name);
-    if (rows[0].speedup <=
-        1.05) /* a server that computes is never slower than one rank */
+    /* A server that computes is never slower than one rank. */
+    if (rows[0].samples <= 1.05 * b->one_host)
         note(
             b,
-            "warning: %d ranks give no speedup: a single rank is about as fast, or faster",
-            ranks);
+            "warning: %d ranks give no speedup: a single %s is about as fast, or faster",
+            ranks, base);
     else if (used)
-        note(b, "warning: on %d rank%s, slower than a single rank: %s", ranks,
-             tally_text_plural((uint64_t)ranks), slower);
+        note(b, "warning: on %d rank%s, slower than a single %s: %s", ranks,
+             tally_text_plural((uint64_t)ranks), base, slower);
     if (rows[0].samples <= *best)
         note(b, "warning: %d ranks have no higher throughput than %d", ranks,
              *best_ranks);
@@ -157,6 +194,8 @@ static void note_meaning(bench_predictor *b)
     note(
         b,
         "bytes/rank includes batch statistics and control messages, and bytes/host also packet headers");
+    note(b, "speedup is samples/s over that of one %s with backpropagation",
+         auto_host_word(net.nodes));
     note(
         b,
         "a faster step may learn less, and a step of ADMM takes all samples; compare them with tally bench train --target");
@@ -174,7 +213,8 @@ static void write_rows(bench_predictor *b)
 
         for (int k = 0; k < count; k++)
             write_row(b, ranks, &rows[k], rows[0].samples);
-        if (ranks > 1) note_speedup(b, ranks, rows, count, &best, &best_ranks);
+        if (ranks > b->base_ranks)
+            note_speedup(b, ranks, rows, count, &best, &best_ranks);
         for (const bench_step *s = rows; s < rows + count; s++)
             if (s->choice.flags[0])
                 note(b, "the row %s of %d ranks trains on %d, with %s", s->name, ranks,
@@ -183,6 +223,7 @@ static void write_rows(bench_predictor *b)
         bench_note_best_plan(b, ranks);
     }
     note_meaning(b);
+    json_array_append_new(b->notes, bench_conclusion(b));
 }
 
 /* Writes the goodput of the fastest exchange, for --failures. */

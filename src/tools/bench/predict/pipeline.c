@@ -87,7 +87,7 @@ static void write_row(forecast *f, int replicas, const bench_step *step)
     cli_table_number(t, 1 - alone / (stages * seconds));
     cli_table_number(t, step->samples * step->step / seconds);
     cli_table_number(t, replicas * share * f->tokens / seconds);
-    cli_table_number(t, replicas * alone / seconds);
+    cli_table_number(t, replicas * alone / seconds / f->b->base_ranks);
     cli_table_number(t, step->cost.exchange.bytes);
     cli_table_number(t, step->batch);
 }

@@ -145,6 +145,7 @@ static tally_status choose_ranks(bench_predictor *b)
             return TALLY_FAIL(
                 OPTION, "ranks=%zu is not a multiple of %zu ranks per node", *n, node);
     }
+    b->base_ranks = bench_largest_network(b).nodes > 1 ? b->cluster.node : 1;
     return TALLY_OK;
 }
 
@@ -199,6 +200,7 @@ static tally_status run(bench_predictor *b)
     if (b->job->stages > 1) return c->rank == 0 ? bench_predict_pipeline(b) : TALLY_OK;
     TALLY_TRY(tally_agree(
         c, bench_plan_fix_batch(&b->plan, &b->cluster, (int)b->ranks.at[0])));
+    b->one_host = bench_plain_throughput(&b->plan, &b->cluster, b->base_ranks);
     if (!b->job->shows_all)
         return c->rank == 0 ? bench_predict_strategies(b) : TALLY_OK;
     TALLY_TRY(tally_agree(c, check_given_method(b)));

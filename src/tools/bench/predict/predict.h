@@ -40,6 +40,10 @@ typedef struct bench_predictor {
     cli_sizes ranks; /* for which it predicts, ascending */
     json_t *notes;   /* owned: an array of strings */
     json_t *plans;   /* owned: an array of choices of --strategy auto */
+    int base_ranks;  /* of one host; 1 if no row has a second host */
+    double one_host; /* their samples per second: the base of every speedup */
+    bench_step best; /* of the rows so far */
+    int best_ranks;
     auto_timings first_timings;
     cli_column columns[BENCH_MAX_COLUMNS + 1]; /* of the table */
     cli_table table;
@@ -53,11 +57,15 @@ tally_status bench_request_read(bench_request *j);
  * or the goodput with --failures.  Fills b->notes. */
 void bench_forecast_write(bench_predictor *b, cli_style style);
 
+/* forecast.c: the speedup of a row.  The conclusion names the best row; the caller owns it. */
+double bench_rank_row(bench_predictor *b, const bench_step *s, int ranks);
+json_t *bench_conclusion(const bench_predictor *b);
+
 /* best_plan.c: adds the choice of --strategy auto to b->plans and b->notes; or the time of a given method. */
 void bench_note_best_plan(bench_predictor *b, int ranks);
 
 /* strategies.c: prints the table of the four strategies, once b->plan is measured. */
-tally_status bench_predict_strategies(const bench_predictor *b);
+tally_status bench_predict_strategies(bench_predictor *b);
 
 /* pipeline.c: prints all of a prediction with --pipeline, once b->plan is measured. */
 tally_status bench_predict_pipeline(bench_predictor *b);

@@ -141,12 +141,10 @@ static tally_status predict_as_is(const bench_plan *p, const bench_cluster *c,
     s->batch = s->cost.workers ? samples_of(p, s->cost.workers) / s->cost.workers
                                : (double)NAN;
     s->samples = samples_of(p, s->cost.workers) / s->step;
-    s->speedup = s->samples * p->compute / p->batch;
     if (has_replicas(s, o)) return TALLY_OK;
-    /* These methods do other arithmetic, so they are compared with themselves on one rank. */
+    /* These methods do other arithmetic, so their efficiency counts their own work on one rank. */
     TALLY_TRY(cost_of(p, c, 1, m, &alone));
     if (!s->cost.workers) s->samples = (double)p->job.samples / s->step;
-    s->speedup = alone.compute / s->step;
     s->compute = s->cost.workers ? alone.compute / ranks : s->cost.mean_compute;
     s->workers = ranks;
     s->stages = strategies_count_stages(o, &p->run.net, ranks);
@@ -186,9 +184,7 @@ static tally_status predict_planned(const bench_plan *p, const bench_cluster *c,
     }
     sized.batch = (double)(o.batch * o.accumulate);
     sized.compute = compute_of_share(p, sized.batch / p->batch);
-    TALLY_TRY(predict_as_is(&sized, c, ranks, &row, s));
-    if (has_replicas(s, &o)) s->speedup = s->samples * p->compute / p->batch;
-    return TALLY_OK;
+    return predict_as_is(&sized, c, ranks, &row, s);
 }
 
 static plan_facts facts_on(const bench_plan *p, const bench_cluster *c, int ranks)
@@ -359,6 +355,17 @@ static tally_status predict_row(const bench_plan *p, const bench_cluster *c, int
     const bench_plan plan = with_samples(*p, m->run, ranks, &facts);
 
     return predict(&plan, c, ranks, m, s);
+}
+
+double bench_plain_throughput(const bench_plan *p, const bench_cluster *c, int ranks)
+{
+    const bench_method *m =
+        p->methods.at + p->methods.at[0].is_given; /* the first preset */
+    plan_facts facts;
+    const bench_plan plan = with_samples(*p, m->run, ranks, &facts);
+    bench_step s;
+
+    return predict(&plan, c, ranks, m, &s) ? (double)NAN : s.samples;
 }
 
 static int by_samples(const void *a, const void *b)

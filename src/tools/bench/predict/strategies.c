@@ -8,7 +8,7 @@
 #include "tools/bench/strategies/table.h"
 #include "tools/console/words.h"
 
-static tally_status add_row(const bench_predictor *b, const char *name, int ranks,
+static tally_status add_row(bench_predictor *b, const char *name, int ranks,
                             strategies_table *t)
 {
     __attribute__((cleanup(tally_config_close))) tally_run planned = {0};
@@ -19,6 +19,7 @@ static tally_status add_row(const bench_predictor *b, const char *name, int rank
 
     row.layers = method_count_layers(&b->plan.run.net);
     row.options = planned.options;
+    row.speedup = bench_rank_row(b, &s, ranks);
     strategies_add(t, &row);
     return TALLY_OK;
 }
@@ -36,6 +37,9 @@ static void add_assumptions(const bench_predictor *b, strategies_table *t)
         cli_words_seconds(p->compute, time), p->batch, bench_compute_basis(p),
         p->is_compute_given ? "" : " here; see --compute",
         p->is_compute_given ? "the same " : "", TALLY_DIGITS(bench_flops(p) / 1e9, 3));
+    strategies_assume(
+        t, "speedup: samples per second, over those of one %s with backpropagation",
+        auto_host_word(t->network.nodes));
     strategies_assume_threads(t, p->threads);
     if (p->assumes_rates && p->clock)
         strategies_assume(
@@ -53,7 +57,7 @@ static void add_assumptions(const bench_predictor *b, strategies_table *t)
     json_decref(limits);
 }
 
-tally_status bench_predict_strategies(const bench_predictor *b)
+tally_status bench_predict_strategies(bench_predictor *b)
 {
     const strategies_job *j = &b->job->strategies;
     __attribute__((cleanup(strategies_table_close))) strategies_table t =
@@ -69,5 +73,6 @@ tally_status bench_predict_strategies(const bench_predictor *b)
             if (add_row(b, *name, ranks, &t))
                 strategies_add_failure(&t, &row, "refused");
         }
+    json_object_set_new(t.result, "conclusion", bench_conclusion(b));
     return strategies_report(&t);
 }

@@ -12,6 +12,7 @@ static const html_field fields[] = {
     {"exchange_ms",    "Exchange, ms"  },
     {"step_ms",        "Step, ms"      },
     {"efficiency",     "Efficiency"    },
+    {"speedup",        "Speedup"       },
     {"idle_hosts",     "Idle hosts"    },
     {"method",         "Method"        },
     {NULL,             NULL            }

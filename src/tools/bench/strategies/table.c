@@ -29,7 +29,7 @@ enum { WIDTH = 100, METHOD_MAX = 96, LINK_MAX = 96 };
 
 static const char *const legend[] = {
     "exchange: the time of a step in which a worker does not compute, but encodes, serves or waits",
-    "efficiency: the share of all ranks' time in which they compute",
+    "eff.: the efficiency, or the share of all ranks' time in which they compute",
     "idle: the hosts that do not train",
     "The strategies learn differently from a step: compare that with tally bench train --target."};
 
@@ -281,7 +281,7 @@ void strategies_add(strategies_table *t, const strategies_row *row)
     char method[METHOD_MAX] = "";
 
     append(t, "rows",
-           json_pack("{s:i s:i s:i s:i s:s s:o s:o s:o s:o s:o s:s s:s}", "hosts",
+           json_pack("{s:i s:i s:i s:i s:s s:o s:o s:o s:o s:o s:s s:s s:o?}", "hosts",
                      row->hosts, "ranks", row->ranks, "training_hosts",
                      row->hosts - figures.idle_hosts, "idle_hosts", figures.idle_hosts,
                      "strategy", row->strategy, "bytes_per_host",
@@ -291,7 +291,9 @@ void strategies_add(strategies_table *t, const strategies_row *row)
                      "exchange_ms", cli_json_number(1e3 * figures.exchange), "step_ms",
                      cli_json_number(1e3 * row->step), "efficiency",
                      cli_json_number(figures.efficiency), "method",
-                     abbreviate_method(row, method), "flags", row->choice->flags));
+                     abbreviate_method(row, method), "flags", row->choice->flags,
+                     "speedup",
+                     row->speedup > 0 ? cli_json_number(row->speedup) : NULL));
     explain_method(t, row);
     if (row->choice->idle_ranks)
         append(
@@ -341,21 +343,23 @@ static void print_lines(FILE *to, const json_t *lines)
 static void print_text(const json_t *result)
 {
     const json_t *rows = json_object_get(result, "rows");
+    const bool has_speedups = json_object_get(result, "conclusion");
     char bytes[CLI_SCALED_MAX];
 
     printf("The %s cost of a training step\n", html_text(result, "basis"));
     print_lines(stdout, json_object_get(result, "assumptions"));
-    puts(
-        "\nhosts  strategy   bytes/host exchange ms   step ms efficiency idle  method");
+    printf("\nhosts  strategy   bytes/host exchange ms step ms eff. idle%s  method\n",
+           has_speedups ? " speedup" : "");
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
 
-        printf("%5.0f  %-10s %10s %11.1f %9.1f %10.2f %4.0f  %s\n",
-               html_number(row, "hosts"), html_text(row, "strategy"),
+        printf("%5.0f  %-10s %10s %11.1f %7.1f %4.2f %4.0f", html_number(row, "hosts"),
+               html_text(row, "strategy"),
                cli_scaled(html_number(row, "bytes_per_host"), "B", bytes),
                html_number(row, "exchange_ms"), html_number(row, "step_ms"),
-               html_number(row, "efficiency"), html_number(row, "idle_hosts"),
-               html_text(row, "method"));
+               html_number(row, "efficiency"), html_number(row, "idle_hosts"));
+        if (has_speedups) printf(" %7.2f", html_number(row, "speedup"));
+        printf("  %s\n", html_text(row, "method"));
     }
     putchar('\n');
     print_lines(stdout, json_object_get(result, "notes"));
@@ -405,6 +409,7 @@ tally_status strategies_report(strategies_table *t)
             strategies_wire_bytes(t->job, &t->network, 0, 1)));
     for (size_t i = 0; i < sizeof legend / sizeof *legend; i++)
         append(t, "notes", json_string(legend[i]));
+    append(t, "notes", json_incref(json_object_get(t->result, "conclusion")));
     if (t->call->style == CLI_TEXT) print_text(t->result);
     if (t->call->style == CLI_JSON) TALLY_TRY(cli_json_print(json_incref(t->result)));
     return strategies_page_write(t);

@@ -19,6 +19,7 @@ typedef struct strategies_row {
     size_t layers;        /* the dense layers of the model */
     const tally_config *options;
     const auto_choice *choice;
+    double speedup; /* 0: unknown */
 } strategies_row;
 
 /* What follows from a row, in every table. */
