@@ -69,9 +69,20 @@ static tally_request request_for(const tally_comm *c, int peer, int tag, size_t 
     return r;
 }
 
+_Thread_local double *comm_call_seconds;
+
+/* sign: -1 before a call, and 1 after it. */
+static void time_call(tally_comm *c, double sign)
+{
+    if (comm_call_seconds && c->usage && c->usage->activity == COMM_GRADIENTS)
+        *comm_call_seconds += sign * tally_now(c);
+}
+
 static tally_status start_send(tally_comm *c, const void *p, tally_request *r)
 {
+    time_call(c, -1);
     TALLY_TRY(c->ops->isend(c, r->peer, r->tag, p, r->bytes, r));
+    time_call(c, 1);
     r->active = true;
     return TALLY_OK;
 }
@@ -197,7 +208,9 @@ tally_status tally_test(tally_comm *c, tally_request *r, bool *done, tally_note 
     if (!r->active) return TALLY_OK;
     if (!note) note = &mine;
     tally_progress_enter(c);
+    time_call(c, -1);
     tally_status status = c->ops->test(c, r, done, note);
+    time_call(c, 1);
     if (!status && *done) finish(c, r, note);
     tally_progress_leave(c);
     TALLY_TRY(status);
@@ -274,9 +287,11 @@ tally_status tally_wait_some(tally_comm *c, tally_request *const *r, size_t n,
     tally_progress_enter(c);
     bool waits = deadline > 0; /* else it only looks */
     if (waits) watch_wait(c, r, n);
+    if (!waits) time_call(c, -1);
     tally_status status = may_stall(c)
                               ? wait_reporting(c, r, n, deadline, which, note)
                               : c->ops->wait_some(c, r, n, deadline, which, note);
+    if (!waits) time_call(c, 1);
     if (waits) tally_tell_go_on(c);
     if (!status && *which >= 0) finish(c, r[*which], note);
     tally_progress_leave(c);

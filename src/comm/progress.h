@@ -28,4 +28,7 @@ void tally_progress_leave(const tally_comm *c);
 void tally_progress_wake(const tally_comm *c);
 tally_status tally_progress_status(const tally_comm *c);
 
+/* Unless it is NULL, gets this thread's seconds in transport calls of training steps that do not wait. */
+extern _Thread_local double *comm_call_seconds;
+
 #endif

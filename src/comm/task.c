@@ -331,7 +331,9 @@ static tally_status wait_for(tally_task *t)
                               "a collective cannot finish after an earlier error");
         if (!spinning) continue;
         double begin = tally_now(c);
+        const double calls = comm_call_seconds ? *comm_call_seconds : 0;
         TALLY_TRY(advance_each(c));
+        if (comm_call_seconds) *comm_call_seconds = calls; /* these count as blocked */
         if (!t->done && first_that_spins(c)) rest(&w, c, spinning);
         count_blocked(c, begin);
     }

@@ -18,11 +18,17 @@ for strategy in allreduce vote sparseloco; do
     holds "len(rows) == 2 and $adds_up and r['plain_baseline'] == ('$strategy' == 'allreduce') and all(
         x['loss'] == t['test_loss'] and x['options'].items() <= t['options'].items() and x['samples'] == t['samples']
         and near(x['seconds'], t['time']['total']) for x in rows for t in [json.load(open('$work/%d' % x['hosts']))])" \
-        scaling "${job[@]}" --strategy $strategy --hosts 3 --comm sim:clock=flops
+        scaling "${job[@]}" --strategy $strategy --baseline $strategy --hosts 3 --comm sim:clock=flops
 done
 holds "rows[0]['loss'] != json.load(open('$work/1'))['test_loss'] and r['plain_baseline'] and
     rows[1]['loss'] == json.load(open('$work/3'))['test_loss']" \
-    scaling "${job[@]}" --strategy sparseloco --baseline allreduce --hosts 3 --comm.clock flops
+    scaling "${job[@]}" --strategy sparseloco --hosts 3 --comm.clock flops
+"$TALLY" train "${job[@]}" --comm sim:ranks=1 --trainer.flops 1e7 --quiet --json >"$work/1" || fail "train on one host"
+for method in "--strategy pdadmm --trainer.bits 4" "--strategy layerwise" "--strategy diloco --mix.every 4"; do
+    read -ra flags <<<"$method"
+    holds "r['plain_baseline'] and near(rows[0]['seconds'], json.load(open('$work/1'))['time']['total'])" \
+        scaling "${job[@]}" "${flags[@]}" --trainer.flops 1e7 --hosts 2 --comm.clock flops
+done
 printf 'data = digits\nmodel = mlp:hidden=8\nsteps = 3\n' >"$work/run.ini"
 holds "[x['hosts'] for x in rows] == [1, 2, 4, 16] and r['clock'] == 'cpu' and rows[3]['steps'] == 3 and $adds_up" \
     scaling "$work/run.ini"
@@ -35,6 +41,11 @@ holds "near(rows[1]['speedup'], 4) and rows[1]['same_quality'] and r['best_hosts
 holds "near(rows[1]['extra_samples_s'], 3 * rows[1]['ideal_s'])" "${fixed[@]}" --batch-size 8
 holds "near(rows[1]['fixed_s'], 7.5)" "${fixed[@]}" --global-batch-size 32 --trainer.nap 1
 holds "rows[1]['link_s'] > 200 and rows[0]['link_s'] == 0 and r['best_hosts'] == 1" "${fixed[@]}" --link 1gbit,30s
+# The CPU time of TCP, here a second for each message, is that of the link.
+for strategy in vote layerwise; do
+    holds "rows[1]['link_s'] > 10 and abs(rows[1]['fixed_s']) < 0.05 * rows[1]['link_s']" \
+        scaling "${data[@]}" --steps 10 --hosts 2 --strategy $strategy --comm sim:clock=cpu,tcp_message=1
+done
 holds "near(rows[1]['imbalance_s'], 0.75 * rows[1]['ideal_s'])" "${fixed[@]}" --global-batch-size 32 --comm.speeds 1x1x1x0.5
 holds "rows[1]['speedup'] > 2 and not rows[1]['same_quality'] and r['best_hosts'] == 1" \
     "${fixed[@]}" --global-batch-size 32 --lr 1e-9 --baseline allreduce:lr=0.1

@@ -1,6 +1,7 @@
 /* measurement.c — a whole training run on some hosts, and how it compares with one host.
  *
- * Work is the time of the steps in which a rank does not wait.  With n times the baseline's ranks:
+ * Work is the time of the steps in which a rank neither waits nor calls the transport.  With n times
+ * the baseline's ranks:
  *
  *     ideal           = baseline's work / n
  *     extra samples   = ideal (samples / baseline's samples - 1)
@@ -15,6 +16,8 @@
 #include "tools/bench/scaling/measurement.h"
 
 #include "base/scalar.h"
+#include "comm/collective/reduce.h"
+#include "comm/progress.h"
 #include "data/sequences.h"
 #include "run/usage.h"
 
@@ -48,12 +51,14 @@ static double share_of(const bench_account *a, int part)
 }
 
 /* Where a trainer does not time transfers apart, all waiting counts as the link's. */
-static void divide_training(const bench_account *a, double seconds, scaling_run *result)
+static void divide_training(const bench_account *a, double seconds, double calls,
+                            scaling_run *result)
 {
     const bool times_transfers = !isnan(a->part[BENCH_WIRE]);
 
     result->link = seconds * share_of(a, times_transfers ? BENCH_WIRE : BENCH_WAIT);
     result->imbalance = times_transfers ? seconds * share_of(a, BENCH_WAIT) : 0;
+    result->link += fmin(calls, seconds - result->link - result->imbalance);
     if (result->ranks == 1)
         result->link = result->imbalance = 0; /* it waits for its own updates */
     result->work = seconds - result->link - result->imbalance;
@@ -62,8 +67,15 @@ static void divide_training(const bench_account *a, double seconds, scaling_run 
 tally_status scaling_measure(tally_run *run, scaling_run *result)
 {
     bench_account account;
+    double calls = 0;
 
-    TALLY_TRY(bench_account_take(run, (bench_extent){.is_whole = true}, &account));
+    comm_call_seconds = &calls;
+    const tally_status status =
+        bench_account_take(run, (bench_extent){.is_whole = true}, &account);
+
+    comm_call_seconds = NULL;
+    TALLY_TRY(status);
+    TALLY_TRY(tally_all_reduce_once(run->comm, &calls, 1, TALLY_FLOAT64, TALLY_ADD));
     if (run->comm->rank != 0) return TALLY_OK;
     const run_usage *u = run_usage_of(run);
 
@@ -76,7 +88,7 @@ tally_status scaling_measure(tally_run *run, scaling_run *result)
                             .samples = (double)run->result.samples,
                             .steps = (double)run->step,
                             .busiest = account.busiest};
-    divide_training(&account, u->seconds.training, result);
+    divide_training(&account, u->seconds.training, calls / result->ranks, result);
     scaling_read_quality(run, result);
     return TALLY_OK;
 }

@@ -96,7 +96,7 @@ static tally_status write_time(html_page *p)
     sheet_say(
         &p->report.sheet,
         "Ideal is the work of the first row, divided evenly. Extra samples come from more epochs. Link is the "
-        "wait for transfers, and imbalance that for slower ranks. Fixed work, such as updates, compression and the CPU time of sending, "
+        "wait for transfers and the CPU time of the transport, and imbalance the wait for slower ranks. Fixed work, such as updates and compression, "
         "does not shrink with a rank's batch; it is negative where a sample became cheaper.");
     html_table(p, "Seconds by cause", false, scaling_parts);
     return TALLY_OK;

@@ -3,11 +3,14 @@
 #include "tools/bench/scaling/request.h"
 
 #include "run/auto/hosts.h"
-#include "run/auto/options.h"
+#include "run/config/config.h"
 #include "run/config/names.h"
 #include "run/health/reproducibility.h"
 #include "tools/bench/compare.h"
+#include "tools/bench/predict/methods.h"
 #include "tools/bench/scaling/subset.h"
+
+#include <string.h>
 
 enum { MAX_ROUNDS = 1000 };
 
@@ -51,10 +54,20 @@ tally_status scaling_request_hosts(const scaling_request *r, const tally_comm *c
 
 /* ---- the runs ---- */
 
+static bool is_plain_option(const char *name)
+{
+    return bench_methods_share(name) || !strcmp(name, "trainer.flops") ||
+           !strcmp(name, "trainer.nap");
+}
+
 static tally_status open_candidate(scaling_request *r, const char *entry,
-                                   bench_candidate *x)
+                                   bool (*keeps)(const char *name), bench_candidate *x)
 {
     TALLY_TRY(bench_candidate_read(x, &r->call, entry));
+    __attribute__((cleanup(tally_config_close))) tally_run all = x->given;
+
+    x->given = (tally_run){0};
+    TALLY_TRY(tally_config_copy(&x->given, &all, keeps));
     if (cli_network_may_simulate(&x->given))
         TALLY_TRY(cli_network_use_cpu_clock(&r->call.network, &x->given));
     TALLY_TRY(bench_candidate_resolve(x, &r->call, true));
@@ -82,12 +95,17 @@ tally_status scaling_request_read(void *request, const tally_run *given)
         network->hosts = "2,4,16";
     if (network->hosts) TALLY_TRY(read_hosts(network, &r->hosts));
     if (r->baseline_text) TALLY_TRY(bench_compare_check_baseline(r->baseline_text));
-    TALLY_TRY(open_candidate(r, NULL, &r->job));
+    TALLY_TRY(open_candidate(r, NULL, NULL, &r->job));
     auto_allow_fewer_hosts(&r->job.given);
-    /* --strategy auto is compared with the defaults, whose quality it is to keep. */
-    const bool is_auto = !r->baseline_text && auto_is_requested(given);
-
-    return open_candidate(r, is_auto ? "allreduce" : r->baseline_text, &r->baseline);
+    /* One host trains without the method, unless the other options depend on it. */
+    if (!r->baseline_text &&
+        (tally_config_says(given, "strategy") ||
+         !tally_config_says(given, "trainer")) &&
+        !open_candidate(r, NULL, is_plain_option, &r->baseline))
+        return TALLY_OK;
+    bench_candidate_close(&r->baseline);
+    r->baseline = (bench_candidate){0};
+    return open_candidate(r, r->baseline_text, NULL, &r->baseline);
 }
 
 void scaling_request_close(scaling_request *r)

@@ -139,7 +139,7 @@ const char *scaling_conclusion(const json_t *result, char text[SCALING_TEXT_MAX]
     if (json_is_false(json_object_get(result, "plain_baseline")))
         tally_text_append(
             text, SCALING_TEXT_MAX, &used,
-            "\nOne %s used a distributed method too; --baseline allreduce compares with plain training.",
+            "\nOne %s used a distributed method too, so these are no speedups over plain training; see --baseline.",
             unit);
     return text;
 }

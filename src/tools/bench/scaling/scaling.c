@@ -282,7 +282,7 @@ static const bench_topic topic = {
     .examples =
         "  tally launch -n 2 bench scaling --data digits\n"
         "  tally bench scaling --data digits --hosts 2,4 --link 10gbit,25us --html scaling.html\n"
-        "  tally bench scaling --data digits --strategy vote --baseline allreduce --comm sim:speeds=6\n",
+        "  tally bench scaling --data digits --strategy vote --comm sim:speeds=6\n",
     .takes = scaling_takes,
     .read = scaling_request_read,
     .run = on_rank,
@@ -304,7 +304,7 @@ tally_status bench_scaling(cli_failure *failure, int count, char *const *words)
         {.name = "baseline",
          .text = &r.baseline_text,
          .value = "SPEC",
-         .help = "another strategy for one host, as in allreduce:lr=0.001"},
+         .help = "the strategy of one host, as in vote:lr=0.001 (allreduce)"},
         {.name = "rounds",
          .text = &r.round_text,
          .value = "N",
@@ -314,7 +314,7 @@ tally_status bench_scaling(cli_failure *failure, int count, char *const *words)
          .value = "FILE",
          .help = "also write an HTML page with the speedup curve"},
         HTML_PLOTS_FLAG(r.plots),
-        {.name = "quiet",                                                   .set = &r.quiet,                                                     .help = "print no progress"                            },
+        {.name = "quiet",                                                     .set = &r.quiet,                                                       .help = "print no progress"                              },
         BENCH_FAIRNESS_FLAGS(r.fairness),
         CLI_PLUGIN_FLAG,
         BENCH_LAST_FLAGS(r.call),
