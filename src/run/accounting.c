@@ -174,6 +174,7 @@ tally_status job_counters_log_server(const job_counters *c, const tally_tale *st
         const tally_worker_tale *w = &stats->worker[m];
 
         TALLY_TRY(log_value(c, "server/pushes", w->rank, (double)w->pushes));
+        TALLY_TRY(log_value(c, "server/samples", w->rank, w->speed));
         TALLY_TRY(log_value(c, "gradient/seconds", w->rank, w->computing));
         TALLY_TRY(log_value(c, "exchange/seconds", w->rank, w->waiting));
     }

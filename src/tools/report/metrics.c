@@ -196,6 +196,15 @@ static tally_status add_metric(report_run *r, const char *where, const json_t *l
             r->entries_steps += r->entries_step - r->process_step;
             r->process_step = r->entries_step;
         }
+        if (strstr(name, "balance/samples/") == name) { /* a level, not an amount */
+            static const char changes[] = "balance/changes"; /* times their steps */
+            double before = 0;
+
+            report_run_entry(r, "balance/samples", index, &before);
+            value -= before;
+            TALLY_TRY(add_to_entry(r, changes, sizeof changes - 1, index,
+                                   value * (double)r->entries_step));
+        }
         return add_to_entry(r, name, (size_t)(slash - name), index, value);
     }
     return add_to_column(r, where, (uint64_t)json_integer_value(step), name, value);

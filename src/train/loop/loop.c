@@ -374,6 +374,8 @@ static tally_status open_loop(train_loop *l)
     TALLY_TRY(l->ops->open(l));
     TALLY_TRY(step_timing_open(&l->timing, run->options->patience));
     l->timing.straggler.can_balance = l->learner->can_balance;
+    if (shares && shares->samples.workers == (size_t)l->comm->size)
+        l->timing.straggler.shares = shares->counts;
     if (shares && shares->is_measured)
         TALLY_TRY(balancer_open(&l->balancer, l->comm, shares, &l->memory));
     l->rows = tally_arena_allocate(&l->memory, count, sizeof *l->rows);

@@ -1,7 +1,7 @@
 /* tale.c — what came of a run with servers, in numbers and in words.
  *
- * Who is slow, and why, is read off the seconds that each worker spent in gradients and
- * in waiting for replies, per push.  With several servers the counts are those of
+ * Who is slow, and why, is read off the seconds that each worker spent in gradients, per
+ * sample, and in waiting for replies.  With several servers the counts are those of
  * server 0: each push goes to all of them. */
 
 #include "base/digits.h"
@@ -26,16 +26,16 @@ static double per_push(const tally_worker_tale *w, double seconds)
 
 static double all_time(const tally_worker_tale *w)
 {
-    return per_push(w, w->computing);
+    return w->computing / fmax(w->speed, 1); /* which holds its samples */
 }
 
 /* What it would take on a processor of its own. */
 static double own_time(const tally_worker_tale *w)
 {
-    return per_push(w, w->computing - w->starved);
+    return (w->computing - w->starved) / fmax(w->speed, 1);
 }
 
-/* Seconds per push, of the worker in the middle. */
+/* Seconds per sample, of the worker in the middle. */
 static tally_status find_median(const tally_tale *t,
                                 double (*time)(const tally_worker_tale *w),
                                 double *median)
@@ -79,10 +79,10 @@ static tally_status tell_of_straggler(const tally_observer *o, const tally_tale 
     double factor = median > 0 ? all_time(slowest) / median : 0;
     if (factor >= 1.5)
         say(o,
-            "rank %d is the straggler: it computes %.1f times as long as the median%s",
+            "rank %d is the straggler: it computes %.1f times as long per sample as the median%s",
             slowest->rank, factor,
             trainer_straggler_cause(all_time(slowest),
-                                    per_push(slowest, slowest->starved), own, cause));
+                                    all_time(slowest) - own_time(slowest), own, cause));
     return TALLY_OK;
 }
 

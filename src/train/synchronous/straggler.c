@@ -3,6 +3,7 @@
  *     c_r     seconds of rank r's gradients in a window of 20 steps and some seconds
  *     late    c_r > 1.5 median of the others' c
  *             and  c_r - median > 0.1 of all the time
+ *             and  with unequal batch shares, the first holds per sample too
  *
  * Every rank tells once a window how long its gradients took, so no clocks need to
  * agree. A rank that computes less than another waits for it, by at least the
@@ -47,18 +48,6 @@ void trainer_straggler_close(trainer_straggler *s)
     *s = (trainer_straggler){0};
 }
 
-static int find_slowest(const trainer_straggler *s)
-{
-    int slowest = -1, told = 0;
-
-    for (int r = 0; r < s->size; r++)
-        told += s->told[r];
-    for (int r = 0; told < MAX_WARNINGS && r < s->size; r++)
-        if (!s->told[r] && (slowest < 0 || s->computed[r] > s->computed[slowest]))
-            slowest = r;
-    return slowest;
-}
-
 /* What a rank's gradients would take on a processor of its own. */
 static double own_time(const trainer_straggler *s, int rank)
 {
@@ -68,6 +57,11 @@ static double own_time(const trainer_straggler *s, int rank)
 static double all_time(const trainer_straggler *s, int rank)
 {
     return s->computed[rank];
+}
+
+static double sample_time(const trainer_straggler *s, int rank)
+{
+    return s->computed[rank] / fmax((double)s->shares[rank], 1);
 }
 
 /* Of all ranks but one; of an even number the lower one in the middle. */
@@ -80,6 +74,20 @@ static double median_but(const trainer_straggler *s, int rank,
         if (r != rank) s->sorted[n++] = time(s, r);
     qsort(s->sorted, n, sizeof *s->sorted, tally_compare_doubles);
     return s->sorted[(n - 1) / 2];
+}
+
+static int find_slowest(const trainer_straggler *s)
+{
+    const double usual = s->shares ? median_but(s, -1, sample_time) : 0;
+    int slowest = -1, told = 0;
+
+    for (int r = 0; r < s->size; r++)
+        told += s->told[r];
+    for (int r = 0; told < MAX_WARNINGS && r < s->size; r++)
+        if (!s->told[r] && (!s->shares || sample_time(s, r) > factor_least * usual) &&
+            (slowest < 0 || s->computed[r] > s->computed[slowest]))
+            slowest = r;
+    return slowest;
 }
 
 static void end_window(trainer_straggler *s)

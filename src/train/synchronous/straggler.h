@@ -21,6 +21,8 @@ typedef struct trainer_straggler {
     double seconds;   /* of steps in this one */
     uint64_t steps;
     bool can_balance; /* set after open: the warning names --balance */
+    const uint64_t
+        *shares; /* likewise, borrowed: each rank's samples in a step; NULL: equal */
 } trainer_straggler;
 
 /* window: seconds over which ranks are compared, at least. */

@@ -123,28 +123,47 @@ typedef struct evenness {
     uint64_t slowest;       /* rank */
 } evenness;
 
-/* Entries of one name lie together. */
+/* 1 if all ranks have the same.  Servers of release 1.0 counted only pushes. */
+static double samples_of(const report_run *r, uint64_t rank)
+{
+    double samples = 1, share = 0, changes = 0;
+
+    report_run_entry(r, "balance/changes", rank, &changes);
+    report_run_entry(r, "balance/samples", rank, &share);
+    if (report_run_entry(r, "balance/samples", 0, &samples))
+        return share * (double)r->entries_step - changes;
+    if (!report_run_entry(r, "server/samples", rank, &samples))
+        report_run_entry(r, "server/pushes", rank, &samples);
+    return samples;
+}
+
+/* Each rank's time is scaled to the mean number of samples. */
 static tally_status measure(const report_run *r, evenness *e)
 {
-    double *seconds = calloc(r->entry_count + 1, sizeof *seconds);
+    double *seconds = calloc(r->entry_count + 1, sizeof *seconds), all = 0;
 
     *e = (evenness){0};
     if (!seconds) return TALLY_FAIL(MEMORY, "no memory to compare ranks");
     for (size_t i = 0; i < r->entry_count; i++) {
         const report_entry *of = &r->entries[i];
+        const double samples = samples_of(r, of->index);
 
         if (strcmp(of->name, report_part_metrics[REPORT_GRADIENT]) != 0 ||
-            !isfinite(of->value))
+            !isfinite(of->value + samples) || samples < 1)
             continue;
-        if (of->value > e->longest) {
-            e->longest = of->value;
+        if (of->value / samples > e->longest) {
+            e->longest = of->value / samples;
             e->slowest = of->index;
         }
-        seconds[e->ranks++] = of->value;
+        seconds[e->ranks++] = of->value / samples;
+        all += samples;
     }
     qsort(seconds, e->ranks, sizeof *seconds, tally_compare_doubles);
+    const double mean = all / (double)e->ranks;
+
+    e->longest *= mean;
     if (e->ranks)
-        e->median = 0.5 * (seconds[(e->ranks - 1) / 2] + seconds[e->ranks / 2]);
+        e->median = mean * (seconds[(e->ranks - 1) / 2] + seconds[e->ranks / 2]) / 2;
     free(seconds);
     return TALLY_OK;
 }
@@ -166,10 +185,9 @@ static tally_status write_stragglers(report_page *p)
         if (e.ranks < 2 || e.median <= 0) continue;
         if (!begun) sheet_part(&p->sheet, "Stragglers");
         if (!begun)
-            sheet_table_begin(
-                &p->sheet, false,
-                "Load balance: a synchronous step waits for the slowest rank", 6,
-                heads);
+            sheet_table_begin(&p->sheet, false,
+                              "Compute times for an equal share of the samples", 6,
+                              heads);
         begun = true;
         sheet_words(&p->sheet, p->label[k]);
         sheet_number(&p->sheet, (double)e.ranks);
