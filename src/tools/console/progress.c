@@ -479,14 +479,16 @@ static void print_shares(FILE *to, const tally_run *run)
 void cli_progress_end(cli_progress *p, const tally_run *run, const cli_facts *facts)
 {
     const tally_result *r = &run->result;
-    char step[CLI_QUANTITY_MOST], sent[CLI_QUANTITY_MOST];
+    char step[CLI_QUANTITY_MOST], sent[CLI_QUANTITY_MOST], span[40] = "";
 
     if (!p->to || run->comm->rank != 0) return;
+    if (p->first)
+        snprintf(span, sizeof span, " since step %llu", (unsigned long long)p->first);
     /* Asynchronous trainers know only the total time. */
     const bool times_steps = !r->tale && !run_has_sharded_table(run);
 
     cli_progress_release(p);
-    cli_usage_print(p->to, run);
+    cli_usage_print(p->to, run, span);
     print_score(p->to, run, TALLY_VALIDATE, r->validate_accuracy, r->validate_loss);
     print_score(p->to, run, TALLY_TEST, r->test_accuracy, r->test_loss);
     if (run->internals && run_internals_of(run)->outcome.needs_threshold)
@@ -495,9 +497,10 @@ void cli_progress_end(cli_progress *p, const tally_run *run, const cli_facts *fa
             p->to);
     fprintf(
         p->to,
-        "%llu step%s in %.2f s%s, %s step %s, %s sent per rank and step, peak memory %.0f MiB\n",
-        (unsigned long long)r->steps, tally_text_plural(r->steps), r->seconds,
-        facts->simulated ? " (simulated)" : "", times_steps ? "median" : "mean",
+        "%llu step%s in %.2f s%s%s, %s step %s, %s sent per rank and step, peak memory %.0f MiB\n",
+        (unsigned long long)(r->steps - p->first),
+        tally_text_plural(r->steps - p->first), r->seconds,
+        facts->simulated ? " (simulated)" : "", span, times_steps ? "median" : "mean",
         cli_words_seconds(r->step_median_seconds, step),
         cli_words_bytes(r->bytes_sent_per_step, sent), facts->peak_rss_mib);
     cli_stages_print_idle(p->to, run);

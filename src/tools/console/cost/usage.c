@@ -54,7 +54,7 @@ static void print_share(FILE *to, const char *name, double part, double total)
         fprintf(to, ", %s %.0f %%", name, 100 * part / total);
 }
 
-void cli_usage_print(FILE *to, const tally_run *run)
+void cli_usage_print(FILE *to, const tally_run *run, const char *span)
 {
     const run_usage *u = run_usage_of(run);
     char text[CLI_QUANTITY_MOST];
@@ -63,10 +63,10 @@ void cli_usage_print(FILE *to, const tally_run *run)
     const double bytes = (double)total_of(u->bytes.sent);
     const run_seconds *s = &u->seconds;
 
-    fprintf(to, "total traffic %s", cli_words_bytes(bytes, text));
+    fprintf(to, "total traffic %s%s", cli_words_bytes(bytes, text), span);
     for (comm_purpose p = 0; p < COMM_PURPOSES; p++)
         print_share(to, comm_purpose_name(p), (double)u->bytes.sent[p], bytes);
-    fprintf(to, "\ntotal time %s", cli_words_seconds(s->total, text));
+    fprintf(to, "\ntotal time %s%s", cli_words_seconds(s->total, text), span);
     print_share(to, "training", s->training, s->total);
     print_share(to, "evaluation", s->evaluation, s->total);
     print_share(to, "checkpoints", s->checkpoints, s->total);

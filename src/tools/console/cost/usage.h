@@ -12,7 +12,7 @@
 json_t *cli_usage_traffic_json(const tally_run *run);
 json_t *cli_usage_time_json(const tally_run *run);
 
-/* Prints a line for each, if several ranks have trained to the end. */
-void cli_usage_print(FILE *to, const tally_run *run);
+/* Prints a line for each, if several ranks have trained to the end.  span: follows each total. */
+void cli_usage_print(FILE *to, const tally_run *run, const char *span);
 
 #endif
