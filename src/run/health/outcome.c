@@ -19,6 +19,7 @@
 #include "base/status.h"
 #include "comm/collective/blocking.h"
 #include "model/forward_gradient.h"
+#include "parallel/attack/attack.h"
 #include "run/internals.h"
 #include "train/observer.h"
 
@@ -51,6 +52,11 @@ bool run_fine_tunes(const tally_run *run)
     return run->options->start ||
            tally_spec_provides(&tally_model_family, run->options->model,
                                "pretrained_weights");
+}
+
+bool run_is_attacked(const tally_run *run)
+{
+    return run->attack.ops && !tally_attack_only_delays(run->attack.ops);
 }
 
 static uint64_t hash_weights(const tally_run *run)
@@ -95,6 +101,8 @@ static double untrained_loss(const run_outcome *o, const tally_run *run)
 
 const char *run_outcome_advice(const run_outcome *o, const tally_run *run)
 {
+    if (run_is_attacked(run))
+        return "--attack is the likely cause; compare with a run without it";
     if (!tally_trainer_has(run->trainer, TALLY_STEPS_BY_RULE))
         return run->step < MIN_ITERATIONS
                    ? "try more iterations, or --strategy allreduce"

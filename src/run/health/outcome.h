@@ -58,6 +58,9 @@ void run_outcome_compare_losses(const run_outcome *o, const tally_run *run);
 /* What to try after a bad result. */
 const char *run_outcome_advice(const run_outcome *o, const tally_run *run);
 
+/* Whether some ranks do worse than delay. */
+bool run_is_attacked(const tally_run *run);
+
 /* Whether the initial weights are trained ones. */
 bool run_fine_tunes(const tally_run *run);
 

@@ -2,6 +2,7 @@
 
 #include "run/plan/report.h"
 
+#include "base/spec/pairs.h"
 #include "base/text.h"
 #include "comm/two_level.h"
 #include "data/json.h"
@@ -218,6 +219,15 @@ void plan_print_notes(FILE *to, const tally_run *run)
         tally_selection_has(&s->selection, "trainer.servers"))
         fputs("each worker clips its own gradient, since no server has a whole one\n",
               to);
+    if (run->attack.ops) {
+        const tally_substring attackers =
+            tally_spec_value(NULL, run->options->attack, "ranks");
+
+        fprintf(to, "attack: %s by rank%s %.*s (%zu of %d)\n",
+                run->attack.ops->about.name, tally_text_plural(run->attack.liars),
+                (int)attackers.length, attackers.at, run->attack.liars,
+                run->comm->size);
+    }
     if (tally_selection_has(&s->selection, "false_gradients") &&
         tally_selection_has(&s->selection, "host_sums") &&
         two_level_applies(run->comm->size, run->comm->nodes))

@@ -183,7 +183,7 @@ static void advise(tally_run *run)
 
     outcome_of(run)->has_advised = true;
     outcome_of(run)->advised_step = step;
-    if (c->rank != 0 || run->objective || !step ||
+    if (c->rank != 0 || run->objective || !step || run_is_attacked(run) ||
         tally_checkpoint_path(path, run->folder->path, step, "") ||
         tally_description_find(&stored, path) || !stored)
         return;
