@@ -382,7 +382,7 @@ tally_test(probe train/probe/golden.c train/probe/quadratics.c train/probe/sampl
 # ---- cli ----
 tally_test(cli tools/console/arguments.c tools/console/help.c tools/console/json.c tools/console/progress.c tools/console/sizes.c tools/console/table.c
   tools/bench/kernel/machine.c tools/bench/values.c tools/bench/exchange.c tools/bench/net/fit.c tools/bench/predict/cost.c tools/bench/predict/step.c tools/bench/predict/goodput.c tools/bench/ranking.c tools/report/text.c
-  tools/doctor/conformance.c tools/report/metrics.c tools/report/options.c tools/report/sheet.c IN double)
+  tools/doctor/conformance.c tools/report/metrics.c tools/report/sheet.c IN double)
 target_link_libraries(test_cli PRIVATE tally_cli_objects)
 tally_test(launcher cli/launch/plan.c cli/launch/reports.c cli/launch/words.c)
 target_link_libraries(test_launcher PRIVATE tally_cli_objects)
@@ -408,6 +408,7 @@ tally_program_test(basics TIER quick SECONDS 20)
 tally_program_test(trace TIER ci IN sanitize)
 tally_program_test(report TIER ci IN sanitize:all)
 tally_program_test(plots TIER ci IN sanitize:all SECONDS 10)
+tally_program_test(report-series TIER ci IN sanitize:all SECONDS 5)
 tally_program_test(running-job TIER ci IN sanitize:all SECONDS 5)
 tally_program_test(lost TIER ci IN sanitize:all)
 tally_program_test(validation TIER quick IN sanitize:all nompi)

@@ -38,7 +38,8 @@ def texts(path: str) -> list[str]:
 
 def marks(path: str, name: str) -> list[tree.Element]:
     """The paths of a series."""
-    groups = [g for g in tree.parse(path).iter(SVG + "g") if g.findtext(SVG + "title") == name]
+    titles = name, f"{name} and 2 more"  # copies of a run are one series
+    groups = [g for g in tree.parse(path).iter(SVG + "g") if g.findtext(SVG + "title") in titles]
     assert groups, (path, name)
     return [mark for g in groups for mark in g.iter(SVG + "path")]
 
@@ -68,7 +69,7 @@ def check_curves() -> None:
             found = {int(row["step"]): repr(float(row["value"])) for row in rows
                      if (row["run"], row["metric"]) == (cell(run), name)}
             assert found == wanted, (run, name, found, wanted)
-    assert {"steps", "training", "vote"} <= set(texts("few/loss-steps.svg"))
+    assert {"steps", "training", "--strategy vote --hosts 4 --link 1gbit,50us"} <= set(texts("few/loss-steps.svg"))
     assert "validation" in texts("all/loss-steps.svg")
     assert "A series without finite values is not shown." in " ".join(texts("all/loss-steps.svg"))
 
@@ -138,7 +139,8 @@ def check_benchmarks() -> None:
 def check_annotations() -> None:
     """Idle ranks and unequal steps are shown in the SVG, and leave the names in the CSV alone."""
     used = f"({load('async.json')['ranks']} of 8 ranks)"
-    assert {f"async {used}", "allreduce"} <= set(texts("few/accuracy-time.svg"))
+    legend = " ".join(texts("few/accuracy-time.svg"))
+    assert f"--strategy async --hosts 8 --link 100mbit,5ms {used}" in legend and "--strategy allreduce" in legend
     assert {"async", used, "(4 of 4 ranks)"} & set(texts("few/phases.svg")) == {"async", used}
     for path in "all/loss-time.svg", "all/phases.svg", "final/time.svg", "final/final-accuracy.svg":
         assert "(4 of 5 ranks)" in " ".join(texts(path)), path  # layerwise, with four layers

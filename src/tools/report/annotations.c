@@ -5,7 +5,6 @@
 #include "tally/run.h"
 
 #include "base/declaration.h"
-#include "run/auto/choice.h"
 #include "run/config/config.h"
 #include "run/config/micro_batches.h"
 
@@ -103,15 +102,12 @@ void report_annotate_runs(report_page *p)
         const report_run *r = &p->runs[k];
         const char *trainer = report_run_option(r, "trainer");
         char text[REPORT_ANNOTATION_MAX];
-        auto_choice choice;
+        const int idle = report_given_ranks(r) - report_run_ranks(r);
 
-        auto_choice_read(&choice, json_object_get(r->manifest, "auto"));
-        /* The run was resumed on other ranks than it had chosen. */
-        if (choice.ranks != report_run_ranks(r)) choice.idle_ranks = 0;
-        p->used_ranks[k] = report_format(
-            p, "%s",
-            report_used_ranks(trainer, report_run_ranks(r), choice.idle_ranks,
-                              report_run_matrices(r), text));
+        p->used_ranks[k] =
+            report_format(p, "%s",
+                          report_used_ranks(trainer, report_run_ranks(r), idle,
+                                            report_run_matrices(r), text));
         p->samples[k] = report_format(
             p, "%s", report_step_samples(trainer, global_batch_of(r), text));
     }

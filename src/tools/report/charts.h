@@ -15,6 +15,24 @@ enum {
     CHART_METRICS_MOST = 4
 };
 
+/* Runs of a page, one bit each. */
+typedef uint64_t report_set;
+
+static inline report_set report_only(size_t run)
+{
+    return (report_set)1 << run;
+}
+
+/* runs must not be empty. */
+static inline size_t report_first(report_set runs)
+{
+    return (size_t)__builtin_ctzll(runs);
+}
+
+#define REPORT_TRAFFIC "gradient bytes sent by all ranks"
+#define REPORT_TRAFFIC_NOTE                                                            \
+    "Bytes are those of the training steps, without control messages, evaluation, checkpoints and setup."
+
 /* What the parts of a report share. */
 typedef struct report_page {
     report_sheet sheet;
@@ -27,14 +45,22 @@ typedef struct report_page {
     const char *label[REPORT_RUNS_MOST]; /* the same, short enough for a table */
     /* annotations.h: texts of each run for its plots, or NULL. */
     const char *used_ranks[REPORT_RUNS_MOST], *samples[REPORT_RUNS_MOST];
-    /* colours.c: runs with the same entry in a legend have the same style. */
-    const char *legend[REPORT_RUNS_MOST];
+    /* series/series.c: the runs of a series share their legend and style. */
+    json_t *varied;   /* its keys are the given options in which runs differ */
+    bool are_related; /* those are few enough for a legend */
+    report_set series[REPORT_RUNS_MOST]; /* of each run; 0: it is alone */
+    const char *series_name[REPORT_RUNS_MOST], *legend[REPORT_RUNS_MOST];
     plot_style style[REPORT_RUNS_MOST];
     plot_files files;     /* plots are kept for it if it has a path */
     int pictures;         /* so far */
     size_t left_out;      /* folders that cannot be read */
     tally_strbuf reasons; /* why, each a clause */
 } report_page;
+
+static inline report_set report_all(const report_page *p)
+{
+    return p->count < REPORT_RUNS_MOST ? report_only(p->count) - 1 : UINT64_MAX;
+}
 
 /* A string that lasts as long as the page.  Without memory it is "", and writing the page
  * fails at its end. */

@@ -1,18 +1,13 @@
-/* colours.c — which color and marker a run has.
+/* colours.c — which color and marker a series has.
  *
- * The color is that of its strategy, in every report and benchmark.  Each run has its own
- * marker.  More than eight runs share them by what tells them apart: how ranks agree, or
- * else the first option of two to eight values. */
+ * The color is that of its strategy, in every report and benchmark, and one host has its own beside
+ * larger jobs.  Series of a single strategy differ in color instead.  Each has its own marker. */
 
-#include "base/aliases.h"
 #include "base/scalar.h"
 #include "run/config/precedence.h"
-#include "tools/report/annotations.h"
 #include "tools/report/page.h"
 
 #include <string.h>
-
-enum { NAMED_MOST = 8 };
 
 static bool is(const char *spec, const char *member)
 {
@@ -62,68 +57,43 @@ void report_choose_marker(plot_style *styles, size_t i)
     }
 }
 
-/* How ranks agree (option is NULL), or an option's text. */
-static const char *feature_of(report_page *p, const report_run *r, const char *option)
+size_t report_color_of_run(const report_run *r)
 {
-    char label[TALLY_LABEL_MOST];
-
-    if (!option) return report_method(p, r);
-    return report_format(p, "%s %s", tally_flag_label(option, label),
-                         report_shown(p, option, report_run_option(r, option)));
+    return report_color_of(report_run_option(r, "trainer"), report_run_option(r, "mix"),
+                           report_run_option(r, "exchange"),
+                           report_run_option(r, "codec"));
 }
 
-/* The first run with the legend of run k. */
-static size_t first_of(const report_page *p, size_t k)
+size_t report_typical(const report_page *p, report_set runs)
 {
-    size_t first = 0;
+    for (report_set rest = runs; rest; rest &= rest - 1) {
+        const report_run *r = &p->runs[report_first(rest)];
 
-    while (strcmp(p->legend[first], p->legend[k]) != 0)
-        first++;
-    return first;
-}
-
-/* False: it has one value alone, or too many, or runs of two colors would share an entry. */
-static bool group_by(report_page *p, const char *option)
-{
-    size_t groups = 0;
-
-    for (size_t k = 0; k < p->count; k++) {
-        p->legend[k] = report_with_used_ranks(p, k, feature_of(p, &p->runs[k], option));
-        groups += first_of(p, k) == k;
-        if (p->style[first_of(p, k)].color != p->style[k].color) return false;
+        if (report_given_ranks(r) > 1 &&
+            (*report_attack(r) || !json_object_get(p->varied, "attack")))
+            return report_first(rest);
     }
-    return groups > 1 && groups <= NAMED_MOST;
+    return report_first(runs);
 }
 
-static bool group_by_option(report_page *p)
+void report_choose_styles(const report_page *p, const report_set *sets, size_t count,
+                          plot_style *styles)
 {
-    const char *name;
-    json_t *value;
+    const bool varies_hosts = json_object_get(p->varied, "hosts") != NULL;
+    static const size_t variants[] = {5, 1, 6, 4,
+                                      0, 2, 3}; /* the most distinct first */
+    unsigned colors = 0;
 
-    json_object_foreach(p->runs[0].options, name, value)
-    {
-        if (strcmp(name, "out") != 0 && strcmp(name, "seed") != 0 && group_by(p, name))
-            return true;
+    for (size_t i = 0; i < count; i++) {
+        const report_run *r = &p->runs[report_typical(p, sets[i])];
+        const bool is_one_host = varies_hosts && report_given_ranks(r) == 1;
+
+        styles[i] = (plot_style){is_one_host ? PLOT_ONE_HOST : report_color_of_run(r)};
+        if (!is_one_host) colors |= 1U << styles[i].color;
     }
-    return false;
-}
-
-void report_choose_colours(report_page *p)
-{
-    for (size_t k = 0; k < p->count; k++) {
-        const report_run *r = &p->runs[k];
-
-        p->style[k].color = report_color_of(
-            report_run_option(r, "trainer"), report_run_option(r, "mix"),
-            report_run_option(r, "exchange"), report_run_option(r, "codec"));
-    }
-    if (p->count <= NAMED_MOST || !(group_by(p, NULL) || group_by_option(p)))
-        for (size_t k = 0; k < p->count; k++)
-            p->legend[k] = report_with_used_ranks(p, k, p->name[k]);
-    for (size_t k = 0; k < p->count; k++) {
-        if (first_of(p, k) == k)
-            report_choose_marker(p->style, k);
-        else
-            p->style[k] = p->style[first_of(p, k)];
+    for (size_t i = 0, n = 0; i < count; i++) {
+        if (colors == 1U << styles[i].color && n++)
+            styles[i].color = PLOT_PART + variants[(n - 2) % 7];
+        report_choose_marker(styles, i);
     }
 }

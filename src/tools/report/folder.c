@@ -6,7 +6,9 @@
 
 #include "base/spec/pairs.h"
 #include "base/text.h"
+#include "data/json.h"
 #include "model/weights/weight_files.h"
+#include "run/auto/choice.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/description.h"
 
@@ -224,22 +226,26 @@ void report_run_close(report_run *r)
     tally_arena_free(&r->strings);
     json_decref(r->manifest);
     json_decref(r->used);
+    json_decref(r->stored);
+    json_decref(r->given);
+    json_decref(r->words);
     json_decref(r->verdict);
     *r = (report_run){0};
 }
 
 const char *report_run_option(const report_run *r, const char *name)
 {
-    const char *text = json_string_value(json_object_get(r->options, name));
-
-    return text ? text : "";
+    return tally_json_text_at(r->options, name);
 }
 
 const char *report_run_used(const report_run *r, const char *name)
 {
-    const char *text = json_string_value(json_object_get(r->used, name));
+    return tally_json_text_at(r->used, name);
+}
 
-    return text ? text : "";
+const char *report_run_key(const report_run *r, const char *name)
+{
+    return tally_json_text_at(r->stored, name);
 }
 
 double report_run_number(const report_run *r, const char *name)
@@ -250,6 +256,33 @@ double report_run_number(const report_run *r, const char *name)
 int report_run_ranks(const report_run *r)
 {
     return (int)fmin(fmax(report_run_number(r, "ranks"), 1), 1e9);
+}
+
+int report_given_ranks(const report_run *r)
+{
+    auto_choice choice;
+
+    auto_choice_read(&choice, json_object_get(r->manifest, "auto"));
+    /* The run may have been resumed on other ranks than it had chosen. */
+    return report_run_ranks(r) +
+           (choice.ranks == report_run_ranks(r) ? choice.idle_ranks : 0);
+}
+
+const char *report_attack(const report_run *r)
+{
+    const char *attack = report_run_option(r, "attack");
+
+    return strcmp(attack, "none") == 0 ? "" : attack;
+}
+
+/* What ranks did, and the loss of test rows, are told at the end of each process: those
+ * of an earlier one are not the run's. */
+bool report_has_ended(const report_run *r)
+{
+    const report_column *test = report_run_column(r, "test/loss");
+
+    if (test && test->row[test->count - 1] + 1 == r->rows) return true;
+    return r->entry_count > 0 && r->entries_step >= report_run_steps(r);
 }
 
 size_t report_run_matrices(const report_run *r)

@@ -41,6 +41,8 @@ typedef struct report_run {
     json_t *manifest; /* run/checkpoint/description.h */
     json_t *options;  /* its object of texts */
     json_t *used;     /* those of them that had an effect */
+    /* series/given.c: the used options, key by key; those that the user gave; and how. */
+    json_t *stored, *given, *words;
     json_t *verdict; /* what rows of each class were taken for; NULL: it does not say */
     size_t rows, rows_room;
     uint64_t *steps; /* of each row, rising */
@@ -105,6 +107,9 @@ const char *report_run_option(const report_run *r, const char *name);
 /* The same without unused keys; "" if the run did not use the option. */
 const char *report_run_used(const report_run *r, const char *name);
 
+/* A used option without its keys, or a key such as "comm.alpha"; "" if there is none. */
+const char *report_run_key(const report_run *r, const char *name);
+
 /* used_options.c: a copy without the options and keys that had no effect; NULL without memory. */
 json_t *report_used_options(json_t *options);
 
@@ -114,6 +119,15 @@ double report_run_number(const report_run *r, const char *name);
 /* The ranks that trained, at least 1; the matrices among the tensors. */
 int report_run_ranks(const report_run *r);
 size_t report_run_matrices(const report_run *r);
+
+/* The ranks of the job, including those that it left idle. */
+int report_given_ranks(const report_run *r);
+
+/* The spec of its attack, or "". */
+const char *report_attack(const report_run *r);
+
+/* False for a run that is in progress, was stopped, or failed. */
+bool report_has_ended(const report_run *r);
 
 /* Adds one line of metrics.jsonl; where: "runs/a/metrics.jsonl:3", for sentences. */
 tally_status report_run_add_line(report_run *r, const char *where, const char *line,

@@ -4,6 +4,8 @@
 
 #include "tally/tally.h"
 
+#include "tools/report/series/series.h"
+
 #include <string.h>
 
 static const report_chart loss = {
@@ -113,6 +115,7 @@ static tally_status write_curves(report_page *p)
     if (p->count == 1) report_write_facts(p);
     if (has_returns(p)) TALLY_TRY(draw_pair(p, &returns, &divergence));
     TALLY_TRY(draw_pair(p, &loss, &accuracy));
+    TALLY_TRY(report_draw_sweep(p));
     if (p->pictures == 0 && p->sheet.style == REPORT_HTML)
         sheet_say(&p->sheet, "No values have been logged yet.");
     return TALLY_OK;
@@ -273,7 +276,7 @@ tally_status report_page_write(report_page *p)
     }
     sheet_end(s, "Written by tally " TALLY_VERSION
                  ". Times are those of the training steps on rank 0, excluding "
-                 "evaluation and checkpoints.");
+                 "evaluation and checkpoints. " REPORT_TRAFFIC_NOTE);
     TALLY_TRY(tally_arena_check(&p->memory, "the report"));
     return tally_strbuf_status(&s->text);
 }

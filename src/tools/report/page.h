@@ -25,8 +25,15 @@ bool report_is_simulated(const report_run *r);
 /* The label of an axis of time, which says if runs are simulated. */
 const char *report_time_label(report_page *p, const char *label);
 
-/* colours.c: sets the styles and legends of the runs. */
-void report_choose_colours(report_page *p);
+/* colours.c: the color of a run's strategy; a run that stands for several, which is not their run on one
+ * host or without an attack; a style for each set of runs. */
+size_t report_color_of_run(const report_run *r);
+size_t report_typical(const report_page *p, report_set runs);
+void report_choose_styles(const report_page *p, const report_set *sets, size_t count,
+                          plot_style *styles);
+
+/* An option under the name that the command line shows: "--batch-size". */
+const char *report_flag(report_page *p, const char *name);
 
 /* parts.c: what a step's time is made of.  A run, or one of its ranks, has no seconds
  * of a part: 0.  Where an exchange is not divided, or not all of it, the rest of it is

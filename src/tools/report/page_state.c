@@ -2,6 +2,7 @@
 
 #include "tally/comm.h"
 
+#include "base/aliases.h"
 #include "base/declaration.h"
 #include "tools/report/page.h"
 
@@ -27,6 +28,14 @@ const char *report_shorten(report_page *p, const char *word, size_t most)
     while (tail > word && most > 0)
         most -= ((unsigned char)*--tail & 0xc0) != 0x80; /* UTF-8 */
     return report_format(p, "%s%s", tail > word ? "\xe2\x80\xa6" : "", tail);
+}
+
+const char *report_flag(report_page *p, const char *name)
+{
+    char label[TALLY_LABEL_MOST];
+
+    return report_format(
+        p, "--%s", strlen(name) < sizeof label ? tally_flag_label(name, label) : name);
 }
 
 bool report_has_metric(const report_page *p, const char *name)

@@ -6,6 +6,7 @@
  *     landscape.c               curves and surfaces that probes have kept
  *     indexed.c                 adaptation and staleness
  *     lines.c, charts.c, plot/  plots, on the page and as files; colours.c
+ *     series/                   runs that differ only in the seed, or in one option
  *     annotations.c             idle ranks and unequal steps, for the plots
  *     events.c                  instead of a page, what TensorBoard reads
  *     sheet.c, text.c, style.c  HTML or Markdown, everything escaped
@@ -20,6 +21,7 @@
 #include "tools/report/annotations.h"
 #include "tools/report/events.h"
 #include "tools/report/page.h"
+#include "tools/report/series/series.h"
 
 #include <dirent.h>
 #include <stdio.h>
@@ -168,7 +170,7 @@ static void add_runs_in(report_job *j, report_page *p, const char *folder)
 {
     struct dirent **entries = NULL;
     const int count =
-        has_manifest(folder) ? 0 : scandir(folder, &entries, NULL, alphasort);
+        has_manifest(folder) ? 0 : scandir(folder, &entries, NULL, versionsort);
     const size_t before = j->count;
 
     for (int i = 0; i < count; i++) {
@@ -251,7 +253,7 @@ static tally_status write_report(report_job *j, report_page *p)
     }
     label_runs(p);
     report_annotate_runs(p);
-    report_choose_colours(p);
+    report_find_series(p);
     TALLY_TRY(report_page_write(p));
     if (has_page) TALLY_TRY(put(j, &p->sheet.text));
     return p->files.path ? plot_files_write(&p->files) : TALLY_OK;
@@ -267,6 +269,7 @@ tally_status report_write(report_job *j)
         report_run_close(&runs[i]);
     tally_strbuf_close(&page.sheet.text);
     tally_strbuf_close(&page.reasons);
+    json_decref(page.varied);
     plot_files_close(&page.files);
     tally_arena_free(&page.memory);
     return status;

@@ -53,6 +53,7 @@ size_t html_color(const html_page *p, const json_t *row)
 {
     const json_t *color = json_object_get(row, "color");
 
+    if (row == json_object_get(p->result, "one_host")) return PLOT_ONE_HOST;
     return color ? (size_t)json_integer_value(color)
                  : report_color_of_strategy(html_text(row, p->label.key));
 }

@@ -98,6 +98,9 @@ static ticks ticks_of(const plot_axis *a)
     for (size_t i = 0; i < a->category_count; i++)
         add_tick(&t, a, (double)i);
     if (a->category_count) return t;
+    for (size_t i = 0; i < a->tick_count; i++)
+        add_tick(&t, a, a->ticks[i]);
+    if (a->tick_count) return t;
     if (a->is_logarithmic) add_logarithmic_ticks(&t, a);
     if (t.count >= 2) return t;
     t.count = 0;

@@ -18,6 +18,8 @@ typedef struct plot_axis {
     double min, max;         /* both 0: those of the data */
     size_t category_count;   /* the values 0, 1, ... have names */
     const char *const *categories;
+    size_t tick_count;   /* 0: round values */
+    const double *ticks; /* ascending */
 } plot_axis;
 
 /* The axes, with min < max, and where they are in pixels. */

@@ -13,6 +13,7 @@ tally_status plot_figure_status(const plot_figure *f)
 {
     TALLY_TRY(tally_strbuf_status(&f->elements));
     TALLY_TRY(tally_strbuf_status(&f->csv));
+    TALLY_TRY(tally_strbuf_status(&f->ranges));
     TALLY_TRY(tally_strbuf_status(&f->description));
     return tally_strbuf_status(&f->remarks);
 }
@@ -21,6 +22,7 @@ void plot_figure_close(plot_figure *f)
 {
     tally_strbuf_close(&f->elements);
     tally_strbuf_close(&f->csv);
+    tally_strbuf_close(&f->ranges);
     tally_strbuf_close(&f->description);
     tally_strbuf_close(&f->remarks);
 }
@@ -204,7 +206,22 @@ void plot_add_legend(plot_figure *f, plot_style style, const char *text)
     const double y = f->height - PLOT_LINE_HEIGHT / 2.0 - 2;
 
     add_sample(f, style, (plot_point){f->legend_x + SAMPLE_WIDTH / 2.0, y});
-    plot_add_text(f, (plot_point){f->legend_x + indent, y}, "start", max_width, text);
+    /* A long entry continues in the next line with one of its options. */
+    for (size_t line = 0; *text; line++) {
+        size_t n = fit(text, max_width);
+
+        while (n > 0 && text[n] && strncmp(text + n, " --", 3) != 0)
+            n--;
+        TALLY_SCOPED_STRBUF part = {0};
+
+        tally_strbuf_add(&part, text, n ? n : strlen(text));
+        plot_add_text(
+            f, (plot_point){f->legend_x + indent, y + PLOT_LINE_HEIGHT * (double)line},
+            "start", max_width, tally_strbuf_text(&part).at);
+        f->elements.failed |= part.failed;
+        f->height += line ? PLOT_LINE_HEIGHT : 0;
+        text += n ? n + (text[n] == ' ') : strlen(text);
+    }
     f->legend_x += width + 10;
 }
 

@@ -44,6 +44,7 @@ typedef struct plot_figure {
     plot_caption caption;
     bool wants_csv;
     tally_strbuf elements, csv;
+    tally_strbuf ranges;      /* a second CSV, of means with their ranges */
     tally_strbuf description; /* for screen readers */
     tally_strbuf remarks;     /* what the drawing adds to the note */
     double height;

@@ -133,7 +133,7 @@ static bool is_taken(const plot_files *files, const char *name)
 
 tally_status plot_files_add(plot_files *files, const plot_figure *f)
 {
-    TALLY_TRY(tally_array_reserve(&files->at, &files->capacity, files->count + 1,
+    TALLY_TRY(tally_array_reserve(&files->at, &files->capacity, files->count + 2,
                                   sizeof *files->at));
     plot_file *file = &files->at[files->count];
 
@@ -146,7 +146,14 @@ tally_status plot_files_add(plot_files *files, const plot_figure *f)
     plot_figure_standalone(f, &file->contents[PLOT_SVG]);
     tally_strbuf_add(&file->contents[PLOT_CSV], f->csv.at, f->csv.n);
     TALLY_TRY(tally_strbuf_status(&file->contents[PLOT_SVG]));
-    return tally_strbuf_status(&file->contents[PLOT_CSV]);
+    TALLY_TRY(tally_strbuf_status(&file->contents[PLOT_CSV]));
+    if (!f->ranges.n) return TALLY_OK;
+    plot_file *ranges = &files->at[files->count++];
+
+    *ranges = (plot_file){0};
+    memcpy(stpcpy(ranges->name, file->name), "-range", sizeof "-range");
+    tally_strbuf_add(&ranges->contents[PLOT_CSV], f->ranges.at, f->ranges.n);
+    return tally_strbuf_status(&ranges->contents[PLOT_CSV]);
 }
 
 void plot_files_close(plot_files *files)
@@ -238,7 +245,9 @@ static const plot_file *choose_plot(const plot_files *files)
 
     for (const plot_file *file = files->at; n && file < files->at + files->count;
          file++) {
-        if (strncmp(file->name, wanted.name, n) != 0) continue;
+        if (strncmp(file->name, wanted.name, n) != 0 ||
+            !file->contents[is_wanted(files, PLOT_CSV)].n)
+            continue;
         if (!file->name[n]) return file;
         if (!first && file->name[n] == '-') first = file;
     }
@@ -282,13 +291,16 @@ static tally_status write_folder(const plot_files *files)
     TALLY_SCOPED_STRBUF list = {0};
     TALLY_SCOPED_STRBUF kept = {0};
     char path[TALLY_PATH_MOST];
+    size_t written = 0;
 
     fflush(stdout);
     TALLY_TRY(tally_directory_make(files->path));
     TALLY_TRY(extend_list(files, files->path, &list, NULL));
     for (const plot_file *file = files->at; file < files->at + files->count; file++)
         for (plot_format k = 0; k < PLOT_FORMATS; k++) {
-            if (!is_wanted(files, k)) continue;
+            if (!is_wanted(files, k) || (k == PLOT_SVG && !file->contents[k].n))
+                continue;
+            written++;
             TALLY_TRY(
                 tally_path(path, "%s/%s%s", files->path, file->name, extensions[k]));
             if (may_replace(path, &list, NULL))
@@ -303,8 +315,6 @@ static tally_status write_folder(const plot_files *files)
             "%s has files that tally did not write or that were edited; they are not "
             "replaced, so remove them or name another folder:%s",
             files->path, tally_strbuf_text(&kept).at);
-    const size_t written = files->count * (files->format ? 1 : PLOT_FORMATS);
-
     fprintf(stderr,
             "The plots are in %s (%zu file%s); --plots %s%s writes only that plot\n",
             files->path, written, tally_text_plural(written), files->at->name,

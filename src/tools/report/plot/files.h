@@ -8,8 +8,8 @@
 typedef enum plot_format { PLOT_SVG, PLOT_CSV, PLOT_FORMATS } plot_format;
 
 typedef struct plot_file {
-    char name[96]; /* without an extension */
-    tally_strbuf contents[PLOT_FORMATS];
+    char name[96];                       /* without an extension */
+    tally_strbuf contents[PLOT_FORMATS]; /* NAME-range has no SVG */
 } plot_file;
 
 /* A zeroed struct is empty, and has no destination. */

@@ -16,6 +16,7 @@ static const char *const colors[PLOT_COLORS][2] = {
     [PLOT_LOCAL_STEPS] = {"#6e3b12", "#c08f66"},
     [PLOT_LAYERWISE] = {"#22262b", "#f0f0f0"},
     [PLOT_COMPRESSED] = {"#159fc2", "#6fe6f0"},
+    [PLOT_ONE_HOST] = {"#7f8790", "#a4acb5"},
     [PLOT_PART] = {"#42576f", "#90a6bf"},
     {"#9a86cf", "#b9a2ea"},
     {"#a8321f", "#ff7f6b"},

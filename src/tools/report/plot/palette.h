@@ -18,6 +18,7 @@ enum {
     PLOT_LOCAL_STEPS,
     PLOT_LAYERWISE,
     PLOT_COMPRESSED,
+    PLOT_ONE_HOST,
     PLOT_PART,                    /* eight for the parts of a bar */
     PLOT_NEUTRAL = PLOT_PART + 8, /* what belongs to no strategy */
     PLOT_COLORS

@@ -17,7 +17,8 @@ static bool holds(const plot_axis *a, double value)
 static bool is_drawn(const plot_frame *f, const plot_series *s, size_t i)
 {
     if (f->y.unit == PLOT_SHARE && fabs(s->y[i]) > 1e3) return false;
-    return (!s->x || holds(&f->x, s->x[i])) && holds(&f->y, s->y[i]);
+    return !s->is_hidden && (s->is_level || holds(&f->x, s->x[i])) &&
+           holds(&f->y, s->y[i]);
 }
 
 /* ---- ranges ---- */
@@ -97,12 +98,16 @@ static bool fit_frame(plot_figure *to, const plot_chart *c, plot_frame *f)
     for (const plot_series *s = c->series; s < c->series + c->count; s++) {
         for (size_t i = 0; i < s->count; i++) {
             if (!is_drawn(f, s, i)) continue;
-            if (s->x) widen(&x, s->x[i]);
+            if (!s->is_level) widen(&x, s->x[i]);
             if (s->y[i] <= top) widen(&y, s->y[i]);
+            if (s->y[i] <= top && s->min && holds(&f->y, s->min[i]))
+                widen(&y, s->min[i]);
+            if (s->y[i] <= top && s->max) widen(&y, s->max[i]);
             is_cut |= plot_value(s->y[i]) > top;
         }
-        if (!s->count || !s->x || !isinf(highest(f, s))) continue;
-        skips_zeros |= s->x[s->count - 1] <= 0 || s->y[s->count - 1] <= 0;
+        if (!s->count || s->is_hidden || !s->name || !isinf(highest(f, s))) continue;
+        skips_zeros |=
+            (!s->is_level && s->x[s->count - 1] <= 0) || s->y[s->count - 1] <= 0;
         skips_nan |= !isfinite(s->y[s->count - 1]);
     }
     if (!(x.min <= x.max && y.min <= y.max)) return false;
@@ -126,27 +131,87 @@ static plot_point pixel_of(const plot_frame *f, const plot_series *s, size_t i)
     return (plot_point){plot_pixel_x(f, s->x[i]), plot_pixel_y(f, s->y[i])};
 }
 
+/* The points from `first` to `end` that share a pixel column of a long line, with their extremes. */
+typedef struct column {
+    size_t end, lowest, highest;
+    range all; /* including the ranges of means */
+} column;
+
+static column column_at(const plot_frame *f, const plot_series *s, size_t first)
+{
+    const bool is_long =
+        s->count > MAX_LINE_POINTS && s->style.stroke != PLOT_SMALL_POINTS;
+    column c = {first, first, first, empty};
+
+    for (size_t i = first; i < s->count; c.end = ++i) {
+        if (!is_drawn(f, s, i)) continue;
+        if (i > first && (!is_long || first == 0 || i + 1 == s->count ||
+                          fabs(pixel_of(f, s, i).x - pixel_of(f, s, first).x) >= 1))
+            break;
+        if (s->y[i] < s->y[c.lowest]) c.lowest = i;
+        if (s->y[i] > s->y[c.highest]) c.highest = i;
+        if (s->min) widen(&c.all, s->min[i]);
+        if (s->max) widen(&c.all, s->max[i]);
+    }
+    return c;
+}
+
 /* The line is interrupted where it is above the frame. */
 static void add_line(plot_figure *to, const plot_frame *f, const plot_series *s)
 {
-    const size_t stride = s->style.stroke == PLOT_SMALL_POINTS
-                              ? 1
-                              : tally_divide_up(s->count, MAX_LINE_POINTS);
     double previous = (double)NAN;
-    size_t skipped = stride;
 
     plot_begin_path(to, s->style);
-    for (size_t i = 0; i < s->count; i++) {
-        if (!is_drawn(f, s, i) || (++skipped < stride && i + 1 < s->count)) continue;
-        const plot_point at = pixel_of(f, s, i);
-        const bool continues = !isnan(previous) && fmin(previous, s->y[i]) <= f->y.max;
+    for (size_t first = 0; first < s->count; first++) {
+        if (!is_drawn(f, s, first)) continue;
+        const column c = column_at(f, s, first);
 
-        if (s->style.stroke == PLOT_SMALL_POINTS)
-            report_add(&to->elements, "M%.1f,%.1fh0.1", at.x, at.y);
-        else
-            report_add(&to->elements, "%c%.1f,%.1f", continues ? 'L' : 'M', at.x, at.y);
-        previous = s->y[i];
-        skipped = 0;
+        for (size_t i = first; i < c.end; i++) {
+            if (i != c.lowest && i != c.highest) continue;
+            const plot_point at = pixel_of(f, s, i);
+            const bool continues =
+                !isnan(previous) && fmin(previous, s->y[i]) <= f->y.max;
+
+            if (s->style.stroke == PLOT_SMALL_POINTS)
+                report_add(&to->elements, "M%.1f,%.1fh0.1", at.x, at.y);
+            else
+                report_add(&to->elements, "%c%.1f,%.1f", continues ? 'L' : 'M', at.x,
+                           at.y);
+            previous = s->y[i];
+        }
+        first = c.end - 1;
+    }
+    report_add(&to->elements, "\"/>\n");
+}
+
+/* A band around a curve or a level, and error bars at points. */
+static void add_range(plot_figure *to, const plot_frame *f, const plot_series *s,
+                      bool as_bars)
+{
+    double left = s->is_level ? f->left : (double)NAN;
+    range before = {0};
+
+    if (as_bars)
+        plot_begin_path(to, (plot_style){s->style.color, 0, PLOT_CONTOURS});
+    else
+        report_add(&to->elements,
+                   "<path fill=\"var(--c%zu)\" fill-opacity=\"0.18\" d=\"",
+                   s->style.color);
+    for (size_t i = 0; i < s->count; i++) {
+        if (!is_drawn(f, s, i)) continue;
+        const column c = column_at(f, s, i);
+        const double x = s->is_level ? f->right : pixel_of(f, s, i).x;
+        const range y = {plot_pixel_y(f, c.all.min), plot_pixel_y(f, c.all.max)};
+
+        if (s->is_level) before = y;
+        if (as_bars && y.min > y.max)
+            report_add(&to->elements, "M%.1f,%.1fh8h-4V%.1fh-4h8", x - 4, y.min, y.max);
+        else if (!as_bars && !isnan(left))
+            report_add(&to->elements, "M%.1f,%.1fV%.1fL%.1f,%.1fV%.1fz", left,
+                       before.min, before.max, x, y.max, y.min);
+        left = x;
+        before = y;
+        i = c.end - 1;
     }
     report_add(&to->elements, "\"/>\n");
 }
@@ -237,12 +302,14 @@ static void add_series(plot_figure *to, const plot_frame *f, const plot_chart *c
     const bool is_points =
         stroke == PLOT_POINTS || stroke == PLOT_CROSSES || count_drawn(f, s) == 1;
 
+    if (s->min)
+        add_range(to, f, s, !s->is_level && (is_points || stroke == PLOT_LINE_POINTS));
     report_add(&to->elements, "<g><title>");
     report_add_escaped(&to->elements, s->name     ? s->name
                                       : s->legend ? s->legend
                                                   : c->y.label);
     report_add(&to->elements, "</title>\n");
-    if (!s->x) {
+    if (s->is_level) {
         plot_begin_path(to, s->style);
         report_add(&to->elements, "M%.1f,%.1fH%.1f\"/>\n", f->left,
                    plot_pixel_y(f, s->y[0]), f->right);
@@ -272,11 +339,11 @@ static void add_legend(plot_figure *to, const plot_chart *c, bool of_stroke)
     for (const plot_series *s = c->series; s < c->series + c->count; s++) {
         const char *text = legend_of(s, of_stroke);
         plot_style style = s->style;
-        bool is_new = text && s->count;
+        bool is_new = text && s->count && !s->is_hidden;
 
         for (const plot_series *e = c->series; is_new && e < s; e++)
-            is_new =
-                !legend_of(e, of_stroke) || strcmp(legend_of(e, of_stroke), text) != 0;
+            is_new = e->is_hidden || !legend_of(e, of_stroke) ||
+                     strcmp(legend_of(e, of_stroke), text) != 0;
         if (of_stroke)
             style = (plot_style){PLOT_NEUTRAL, 0, style.stroke};
         else if (s->stroke_legend)
@@ -302,21 +369,22 @@ static void add_cell(plot_figure *to, const plot_axis *a, double value, char end
         plot_csv_number(to, value, end);
 }
 
-static void tabulate(plot_figure *to, const plot_chart *c)
+/* The series of means with their ranges, or the others. */
+static void tabulate(plot_figure *to, const plot_chart *c, bool of_means)
 {
     bool has_header = false;
-    const char end = c->z_column ? ',' : '\n';
+    const char end = c->z_column || of_means ? ',' : '\n';
 
-    report_add(&to->description, "%s against %s. ", c->y.label, c->x.label);
     for (const plot_series *s = c->series; s < c->series + c->count; s++) {
-        if (!s->name || !s->count) continue;
-        if (!s->z) describe(&to->description, s);
+        if (!s->name || !s->count || (of_means ? s->is_hidden : s->is_summary))
+            continue;
         if (!has_header) {
-            plot_csv_text(to, c->name_column, ',');
+            plot_csv_text(to, of_means ? "series" : c->name_column, ',');
             if (s->metric) plot_csv_text(to, "metric", ',');
             plot_csv_text(to, c->x.column, ',');
             plot_csv_text(to, c->y.column, end);
             if (s->z) plot_csv_text(to, c->z_column, '\n');
+            if (of_means && to->wants_csv) report_add(&to->csv, "min,max,runs\n");
         }
         has_header = true;
         for (size_t i = 0; to->wants_csv && i < s->count; i++) {
@@ -325,16 +393,44 @@ static void tabulate(plot_figure *to, const plot_chart *c)
             add_cell(to, &c->x, s->x[i], ',');
             add_cell(to, &c->y, s->y[i], end);
             if (s->z) plot_csv_number(to, s->z[i], '\n');
+            if (!of_means) continue;
+            plot_csv_number(to, s->min ? s->min[i] : s->y[i], ',');
+            plot_csv_number(to, s->min ? s->max[i] : s->y[i], ',');
+            plot_csv_number(to, s->min ? s->runs[i] : 1, '\n');
         }
     }
+}
+
+/* A CSV keeps its columns across releases, so the ranges of the older plots are in a second one. */
+static void add_text(plot_figure *to, const plot_chart *c)
+{
+    plot_figure ranges = {.wants_csv = to->wants_csv};
+    double runs = 0;
+
+    report_add(&to->description, "%s against %s. ", c->y.label, c->x.label);
+    for (const plot_series *s = c->series; s < c->series + c->count; s++) {
+        if (s->name && s->count && !s->z && !s->is_hidden)
+            describe(&to->description, s);
+        for (size_t i = 0; s->runs && i < s->count; i++)
+            runs = fmax(runs, s->runs[i]);
+    }
+    tabulate(to, c, c->has_range_columns);
+    if (runs < 2) return;
+    report_add(&to->remarks, " Mean and range of up to %.0f runs.", runs);
+    if (!c->has_range_columns) tabulate(&ranges, c, true);
+    to->ranges = ranges.csv;
 }
 
 plot_series plot_guide(const char *legend, const double *x, const double *y)
 {
     const plot_style style = {PLOT_NEUTRAL, 0, PLOT_GUIDE};
 
-    return (plot_series){
-        .legend = legend, .style = style, .count = x ? 2 : 1, .x = x, .y = y};
+    return (plot_series){.legend = legend,
+                         .style = style,
+                         .count = x ? 2 : 1,
+                         .x = x,
+                         .y = y,
+                         .is_level = !x};
 }
 
 void plot_draw_chart(plot_figure *f, const plot_chart *chart)
@@ -350,5 +446,5 @@ void plot_draw_chart(plot_figure *f, const plot_chart *chart)
         if (count_drawn(&frame, &chart->series[k])) add_series(f, &frame, chart, k);
     add_legend(f, chart, false);
     add_legend(f, chart, true);
-    tabulate(f, chart);
+    add_text(f, chart);
 }

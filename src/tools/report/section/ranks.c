@@ -130,7 +130,7 @@ static tally_status draw_bytes(report_page *p, const crew *c, const char *of,
     const plot_caption caption = {
         report_format(p, "rank-bytes %s", of),
         report_format(p, "%s: megabytes sent, by rank%s", c->title, c->note)};
-    plot_bars bars = {caption,          "megabytes sent in all steps",
+    plot_bars bars = {caption,          "gradient megabytes sent in all steps",
                       "rank",           NULL,
                       "megabytes",      .rows = c->count,
                       .parts = 1,       .labels = c->labels,

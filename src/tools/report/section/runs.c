@@ -27,20 +27,11 @@ const char *report_shown(report_page *p, const char *option, const char *text)
     return report_format(p, "%s%s", tally_member_label(family, member), text + length);
 }
 
-/* An option under the name that the command line shows. */
-static const char *flag_of(report_page *p, const char *name)
-{
-    char label[TALLY_LABEL_MOST];
-
-    return report_format(
-        p, "--%s", strlen(name) < sizeof label ? tally_flag_label(name, label) : name);
-}
-
 static void write_option(report_page *p, const char *name, const char *value)
 {
     TALLY_SCOPED_STRBUF both = {0};
 
-    tally_advice_add_word(&both, flag_of(p, name));
+    tally_advice_add_word(&both, report_flag(p, name));
     report_add(&both, " ");
     tally_advice_add_word(&both, report_shown(p, name, value));
     sheet_code_word(&p->sheet, both.at ? both.at : "");
@@ -105,7 +96,7 @@ static void write_manifest(report_page *p, const report_run *r, const char *labe
     }
     json_object_foreach(r->used, name, value)
     {
-        sheet_words(&p->sheet, flag_of(p, name));
+        sheet_words(&p->sheet, report_flag(p, name));
         write_value(p, name, value);
     }
     sheet_table_end(&p->sheet);

@@ -4,7 +4,6 @@
 #include "run/config/precedence.h"
 #include "run/method.h"
 #include "tools/console/words.h"
-#include "tools/report/options.h"
 #include "tools/report/page.h"
 #include "train/trainer.h"
 
@@ -125,7 +124,7 @@ void report_write_facts(report_page *p)
     if (isfinite(step))
         sheet_fact(s, report_is_simulated(r) ? "mean step, simulated" : "mean step",
                    cli_words_seconds(step, time));
-    add_bytes(s, "sent per step by all ranks",
+    add_bytes(s, "gradient bytes per step, all ranks",
               report_run_per_step(r, REPORT_ALL_BYTES));
     sheet_facts_end(s);
 }
@@ -177,7 +176,7 @@ static void write_table(report_page *p)
                                         "clock",
                                         "#seconds",
                                         "#mean ms/step",
-                                        "#bytes sent by all ranks",
+                                        "#" REPORT_TRAFFIC,
                                         "#bytes/step"};
 
     sheet_table_begin(&p->sheet, false, "Results", sizeof heads / sizeof *heads, heads);
@@ -223,53 +222,39 @@ static void write_methods(report_page *p)
 
     sheet_table_begin(&p->sheet, false, "Methods", 2, heads);
     for (size_t k = 0; k < p->count; k++) {
+        const char *attack = report_attack(&p->runs[k]);
+
         sheet_words(&p->sheet, p->label[k]);
-        sheet_words(&p->sheet, describe_method(&p->runs[k], text));
+        sheet_words(&p->sheet,
+                    report_format(p, "%s%s%s", describe_method(&p->runs[k], text),
+                                  *attack ? "; attack " : "", attack));
     }
     sheet_table_end(&p->sheet);
 }
 
 /* ---- what must be known of the numbers ---- */
 
-static const char *const crew_keys[] = {"ranks", "node", NULL};
-
-/* Whether an earlier run was simulated on the same network. */
-static bool was_told(const report_page *p, size_t k)
+static const char *describe_network(report_page *p, const report_run *r)
 {
-    for (size_t i = 0; i < k; i++)
-        if (option_same_but(report_run_option(&p->runs[i], "comm"),
-                            report_run_option(&p->runs[k], "comm"), crew_keys))
-            return true;
-    return false;
+    return report_format(
+        p,
+        "alpha = %s s plus beta = %s s per byte between nodes, and %s s plus %s s per byte within a node",
+        report_run_key(r, "comm.alpha"), report_run_key(r, "comm.beta"),
+        report_run_key(r, "comm.alpha_node"), report_run_key(r, "comm.beta_node"));
 }
 
+/* Once for each network. */
 static void say_simulated(report_page *p, size_t k)
 {
-    const char *comm = report_run_option(&p->runs[k], "comm");
-    char alpha[OPTION_WORD], beta[OPTION_WORD], alpha_node[OPTION_WORD],
-        beta_node[OPTION_WORD];
+    const char *network = describe_network(p, &p->runs[k]);
 
-    if (!report_is_simulated(&p->runs[k]) || was_told(p, k)) return;
-    option_value(comm, "alpha", alpha);
-    option_value(comm, "beta", beta);
-    option_value(comm, "alpha_node", alpha_node);
-    option_value(comm, "beta_node", beta_node);
-    sheet_say(&p->sheet,
-              "Simulated times (%s%s) come from a virtual clock. A message takes "
-              "alpha = %s s plus beta = %s s per byte between nodes, and %s s "
-              "plus %s s per byte within a node.",
-              p->label[k], p->count > 1 ? " and runs on the same network" : "", alpha,
-              beta, alpha_node, beta_node);
-}
-
-/* What ranks did, and the loss of test rows, are told at the end of each process: those
- * of an earlier one are not the run's. */
-static bool has_ended(const report_run *r)
-{
-    const report_column *test = report_run_column(r, "test/loss");
-
-    if (test && test->row[test->count - 1] + 1 == r->rows) return true;
-    return r->entry_count > 0 && r->entries_step >= report_run_steps(r);
+    for (size_t i = 0; i < k; i++)
+        if (strcmp(describe_network(p, &p->runs[i]), network) == 0) return;
+    if (report_is_simulated(&p->runs[k]))
+        sheet_say(
+            &p->sheet,
+            "Simulated times (%s%s) come from a virtual clock. A message takes %s.",
+            p->label[k], p->count > 1 ? " and runs on the same network" : "", network);
 }
 
 /* The loss of the step that failed is the last that a run says. */
@@ -288,10 +273,10 @@ static void say_unfinished(report_page *p, size_t k)
                   "%s: the last line of its metrics is cut off and was ignored; the "
                   "run is in progress or was killed.",
                   p->label[k]);
-    else if (!has_ended(r) && has_diverged(r))
+    else if (!report_has_ended(r) && has_diverged(r))
         sheet_say(&p->sheet, "%s diverged: its loss was not finite in step %llu.",
                   p->label[k], (unsigned long long)report_run_steps(r));
-    else if (!has_ended(r))
+    else if (!report_has_ended(r))
         sheet_say(&p->sheet,
                   "%s has not finished: it is still running, was stopped, or failed.",
                   p->label[k]);
@@ -300,7 +285,7 @@ static void say_unfinished(report_page *p, size_t k)
             &p->sheet,
             "%s has not logged the bytes of all ranks for all steps, so they are estimated from those of rank 0.",
             p->label[k]);
-    if (!has_ended(r) && r->saved_step)
+    if (!report_has_ended(r) && r->saved_step)
         sheet_say(&p->sheet, "The newest checkpoint of %s is that of step %llu.",
                   p->label[k], (unsigned long long)r->saved_step);
 }

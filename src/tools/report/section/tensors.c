@@ -59,7 +59,7 @@ static tally_status draw_ledger(report_page *p, const report_run *r, const char 
         report_format(p, "%s: megabytes by tensor and link%s", label,
                       r->tensor_count > DRAWN ? " (the first 24)" : "")};
     plot_bars bars = {caption,
-                      "megabytes sent by all ranks in all steps",
+                      "gradient megabytes sent by all ranks in all steps",
                       "tensor",
                       "link",
                       "megabytes",

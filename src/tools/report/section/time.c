@@ -4,6 +4,7 @@
 #include "base/scalar.h"
 #include "tools/report/annotations.h"
 #include "tools/report/page.h"
+#include "tools/report/series/series.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -50,6 +51,7 @@ static tally_status draw_runs(report_page *p)
 {
     const char *labels[REPORT_RUNS_MOST], *sublabels[REPORT_RUNS_MOST];
     report_values samples = {0};
+    report_set omitted = report_all(p);
     double value[REPORT_RUNS_MOST * REPORT_PARTS];
     const plot_caption caption = {"phases", "Step time by phase",
                                   "On rank 0, or the mean of asynchronous workers."};
@@ -65,11 +67,15 @@ static tally_status draw_runs(report_page *p)
         for (size_t i = 0; i < REPORT_PARTS; i++)
             v[i] *= 1000;
         report_values_add(&samples, p->name[k], p->samples[k]);
+        omitted &= ~report_only(k);
         sublabels[bars.rows] = p->used_ranks[k];
         labels[bars.rows++] = p->name[k];
     }
     if (!report_draws(p) || bars.rows == 0) return TALLY_OK;
-    bars.caption.note = report_note_of_steps(p, caption.note, &samples);
+    bars.caption.note = report_note_of_steps(
+        p,
+        report_format(p, "%s%s", report_omitted(p, omitted, "no phases"), caption.note),
+        &samples);
     sheet_pictures_begin(&p->sheet);
     TALLY_TRY(report_draw_parts(p, &bars));
     TALLY_TRY(draw_shares(p, &bars, value, &samples));
@@ -177,6 +183,7 @@ static tally_status write_stragglers(report_page *p)
                                         "#slowest rank",
                                         "#slowest / median"};
     bool begun = false;
+    report_set omitted = report_all(p);
 
     for (size_t k = 0; k < p->count; k++) {
         evenness e;
@@ -189,6 +196,7 @@ static tally_status write_stragglers(report_page *p)
                               "Compute times for an equal share of the samples", 6,
                               heads);
         begun = true;
+        omitted &= ~report_only(k);
         sheet_words(&p->sheet, p->label[k]);
         sheet_number(&p->sheet, (double)e.ranks);
         sheet_number(&p->sheet, e.median);
@@ -197,6 +205,10 @@ static tally_status write_stragglers(report_page *p)
         sheet_number(&p->sheet, e.longest / e.median);
     }
     if (begun) sheet_table_end(&p->sheet);
+    if (begun && omitted)
+        sheet_say(&p->sheet, "%s",
+                  report_omitted(p, omitted,
+                                 "fewer than two workers have logged their time"));
     return TALLY_OK;
 }
 

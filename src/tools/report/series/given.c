@@ -1,0 +1,146 @@
+/* given.c — the options that the user gave to a run, as opposed to those that Tally derived.
+ *
+ * A manifest has the flags as typed, except those of the network, which are recovered from the stored
+ * communicator.  Runs of programs and of releases before 0.8 have no flags, so all used options count. */
+
+#include "base/aliases.h"
+#include "data/json.h"
+#include "run/config/names.h"
+#include "run/config/precedence.h"
+#include "tools/report/page.h"
+#include "tools/report/series/series.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* They change no result, or are the seed.  The communicator is read separately. */
+static const char ignored[] =
+    "seed out comm probe log_every checkpoint_every keep trace trace_spans timeout";
+
+static void set(report_page *p, json_t *to, const char *name, const char *value)
+{
+    p->memory.failed |= json_object_set_new(to, name, json_string(value)) != 0;
+}
+
+/* Splits each spec into its member and keys, unless it is nested.  The caller owns the result. */
+static json_t *split(report_page *p, json_t *options)
+{
+    json_t *keys = json_object(), *value;
+    const char *name;
+
+    json_object_foreach(options, name, value)
+    {
+        const char *text = tally_json_text_at(options, name);
+        const bool has_keys = tally_settings_family(name) && !strpbrk(text, "[( ");
+        size_t n = strcspn(text, has_keys ? ":" : "");
+
+        set(p, keys, name, report_format(p, "%.*s", (int)n, text));
+        for (text += n; *text++; text += n) {
+            const int key = (int)strcspn(text, "=,"), skip = key + (text[key] == '=');
+
+            n = strcspn(text, ",");
+            set(p, keys, report_format(p, "%s.%.*s", name, key, text),
+                report_format(p, "%.*s", (int)n - skip, text + skip));
+        }
+    }
+    return keys;
+}
+
+/* words: NULL for "--name value". */
+static void add(report_page *p, report_run *r, const char *name, const char *value,
+                const char *words)
+{
+    set(p, r->given, name, value);
+    set(p, r->words, name,
+        words ? words : report_format(p, "%s %s", report_flag(p, name), value));
+}
+
+static void add_network(report_page *p, report_run *r)
+{
+    const int ranks = report_given_ranks(r);
+    const double node = fmax(strtod(report_run_key(r, "comm.node"), NULL), 1),
+                 mbit = 8e-6 / strtod(report_run_key(r, "comm.beta"), NULL),
+                 us = 1e6 * strtod(report_run_key(r, "comm.alpha"), NULL);
+    const bool is_rdma = strcmp(report_run_key(r, "comm.tcp_byte"), "0") == 0;
+
+    if (!report_is_simulated(r)) {
+        add(p, r, "hosts", report_format(p, "%d", ranks),
+            report_format(p, "-n %d", ranks));
+        add(p, r, "comm", "real", "(not simulated)");
+        return;
+    }
+    add(p, r, "hosts", report_format(p, "%g", ranks / node), NULL);
+    add(p, r, "ranks-per-host", report_format(p, "%g", node), node > 1 ? NULL : "");
+    if (ranks > 1)
+        add(p, r, "link",
+            report_format(p, "%g%s,%g%s%s", mbit < 999.9 ? mbit : mbit / 1000,
+                          mbit < 999.9 ? "mbit" : "gbit", us < 999.9 ? us : us / 1000,
+                          us < 999.9 ? "us" : "ms", is_rdma ? ",rdma" : ""),
+            NULL);
+}
+
+void report_read_given(report_page *p, report_run *r)
+{
+    json_t *flags = json_object_get(r->manifest, "flags"), *value;
+    json_auto_t *typed = split(p, flags ? flags : r->used);
+    const char *name, *words = NULL;
+
+    r->stored = split(p, r->used);
+    r->given = json_object();
+    r->words = json_object();
+    add(p, r, "strategy", "allreduce", "");
+    json_object_foreach(typed, name, value)
+    {
+        if (json_object_get(flags, name)) /* its keys follow */
+            words = report_format(p, "%s %s", report_flag(p, name),
+                                  tally_json_text_at(flags, name));
+        if (!tally_config_field_is_of(name, ignored) && !strstr(name, ".seed"))
+            add(p, r, name, json_string_value(value), words);
+    }
+    add_network(p, r);
+    json_object_foreach(r->stored, name, value)
+    {
+        if (strncmp(name, "comm.", 5) == 0 &&
+            !tally_config_field_is_of(name + 5, "ranks node alpha beta seed"))
+            add(p, r, name, json_string_value(value), NULL);
+    }
+}
+
+static bool differs(const report_run *a, const report_run *b, const char *name)
+{
+    return strcmp(tally_json_text_at(a->given, name),
+                  tally_json_text_at(b->given, name)) != 0;
+}
+
+/* Whether a difference in this name follows from another one. */
+static bool is_derived(const report_run *a, const report_run *b, const char *name)
+{
+    const bool is_key = strchr(name, '.') != NULL;
+
+    if (strcmp(name, "link") == 0 || strcmp(name, "ranks-per-host") == 0)
+        return !json_object_get(a->given, name) || !json_object_get(b->given, name);
+    if (strcmp(name, "comm.gap") == 0 || strncmp(name, "comm.tcp", 8) == 0)
+        return differs(a, b, "link") || differs(a, b, "comm");
+    if (is_key && tally_config_field_is_of(name, "comm attack"))
+        return differs(a, b, *name == 'c' ? "comm" : "attack");
+    return !(json_object_get(a->manifest, "flags") &&
+             json_object_get(b->manifest, "flags")) &&
+           differs(a, b, "hosts") &&
+           tally_config_field_is_of(name, is_key
+                                              ? "rule schedule exchange"
+                                              : "rate batch accumulate bucket warmup");
+}
+
+bool report_given_agrees(const report_run *a, const report_run *b, const char *name)
+{
+    char option[TALLY_LABEL_MOST];
+
+    if (!differs(a, b, name) || is_derived(a, b, name)) return true;
+    /* One of them may not use the option, or have typed its default. */
+    snprintf(option, sizeof option, "%.*s", (int)strcspn(name, "."), name);
+    return *report_run_option(a, option) && *report_run_option(b, option) &&
+           (!*report_run_used(a, option) || !*report_run_used(b, option) ||
+            strcmp(report_run_used(a, option), report_run_used(b, option)) == 0);
+}

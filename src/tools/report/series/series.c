@@ -1,0 +1,134 @@
+/* series.c — a series is a set of runs that differ only in the seed.  Its legend names what differs
+ * from the other series. */
+
+#include "tools/report/series/series.h"
+
+#include "data/json.h"
+#include "run/config/names.h"
+#include "tools/report/annotations.h"
+#include "tools/report/page.h"
+
+#include <string.h>
+
+/* Runs that differ in more options are unrelated, and are named by their folders. */
+enum { MAX_LEGEND_OPTIONS = 7 };
+
+static bool is_varied(const report_page *p, const char *name)
+{
+    for (size_t a = 0; a < p->count; a++)
+        for (size_t b = 0; b < a; b++)
+            if (!report_given_agrees(&p->runs[a], &p->runs[b], name)) return true;
+    return false;
+}
+
+static bool is_excepted(const char *name, const char *except)
+{
+    return strcmp(name, except) == 0 || tally_config_field_is_of(name, except);
+}
+
+report_set report_runs_like(const report_page *p, size_t k, const char *except)
+{
+    report_set like = report_all(p);
+    const char *name;
+    json_t *value;
+
+    json_object_foreach(p->varied, name, value)
+    {
+        /* A run without an attack has no attackers. */
+        const bool has_no_attackers =
+            strcmp(except, "attack.ranks") == 0 && strcmp(name, "attack") == 0;
+
+        for (size_t i = 0; i < p->count && !is_excepted(name, except); i++)
+            if (!report_given_agrees(&p->runs[k], &p->runs[i], name) &&
+                !(has_no_attackers && !*report_attack(&p->runs[i])))
+                like &= ~report_only(i);
+    }
+    return like;
+}
+
+const char *report_words_of(report_page *p, size_t k, const char *except)
+{
+    const report_run *r = &p->runs[k];
+    const char *text = "", *last = "", *name;
+    json_t *value;
+
+    json_object_foreach(r->words, name, value)
+    {
+        const char *words = json_string_value(value);
+        const bool is_attack = strcmp(name, "attack") == 0 && *report_attack(r);
+
+        if (!(is_attack || json_object_get(p->varied, name)) || !*words ||
+            is_excepted(name, except) || strcmp(words, last) == 0)
+            continue;
+        if (strcmp(words, tally_json_text_at(r->words, except)) == 0) /* in one spec */
+            words = report_format(p, "%s %s", report_flag(p, name),
+                                  tally_json_text_at(r->given, name));
+        text = report_format(p, "%s%s%s", text, *text ? " " : "", last = words);
+    }
+    return text;
+}
+
+bool report_is_baseline(const report_run *r)
+{
+    return report_given_ranks(r) == 1 && !*report_attack(r) &&
+           report_color_of_run(r) == PLOT_ALLREDUCE;
+}
+
+const char *report_omitted(report_page *p, report_set runs, const char *reason)
+{
+    const char *text = "";
+
+    for (; runs; runs &= runs - 1)
+        text = report_format(p, "%s%s%s", text, *text ? ", " : "",
+                             p->name[report_first(runs)]);
+    return *text ? report_format(p, "Omitted (%s): %s. ", reason, text) : "";
+}
+
+/* A single run also has its name, which the tables show. */
+static const char *name_series(report_page *p, size_t k)
+{
+    const char *words = p->are_related ? report_words_of(p, k, "") : "";
+    const int others = __builtin_popcountll(p->series[k]) - 1;
+
+    if (!*words && others && p->are_related && json_object_size(p->varied))
+        return json_object_get(p->varied, "attack") ? "no attack" : "default options";
+    if (!*words)
+        return others ? report_format(p, "%s and %d more", p->name[k], others)
+                      : p->name[k];
+    return others || strstr(words, p->name[k])
+               ? words
+               : report_format(p, "%s: %s", p->name[k], words);
+}
+
+void report_find_series(report_page *p)
+{
+    report_set rest = report_all(p), series[REPORT_RUNS_MOST];
+    plot_style styles[REPORT_RUNS_MOST];
+    size_t count = 0;
+    const char *name;
+    json_t *value;
+
+    p->varied = json_object();
+    for (size_t k = 0; k < p->count; k++)
+        report_read_given(p, &p->runs[k]);
+    for (size_t k = 0; k < p->count; k++)
+        json_object_foreach(p->runs[k].given, name, value)
+        {
+            if (!json_object_get(p->varied, name) && is_varied(p, name))
+                p->memory.failed |=
+                    json_object_set_nocheck(p->varied, name, value) != 0;
+        }
+    p->are_related = json_object_size(p->varied) <= MAX_LEGEND_OPTIONS;
+    for (; rest; rest &= ~series[count++])
+        series[count] = rest & report_runs_like(p, report_first(rest), "");
+    report_choose_styles(p, series, count, styles);
+    for (size_t i = 0; i < count; i++)
+        for (rest = series[i]; rest; rest &= rest - 1) {
+            const size_t k = report_first(rest), first = report_first(series[i]);
+
+            p->series[k] = series[i];
+            p->style[k] = styles[i];
+            p->series_name[k] = name_series(p, first);
+            p->legend[k] = report_with_used_ranks(p, first, p->series_name[k]);
+        }
+}

@@ -1,0 +1,44 @@
+/* series.h — which runs are the same experiment, and which experiments differ in one option. */
+
+#ifndef TALLY_TOOLS_REPORT_SERIES_SERIES_H
+#define TALLY_TOOLS_REPORT_SERIES_SERIES_H
+
+#include "tools/report/charts.h"
+
+/* ---- given.c ---- */
+
+/* Sets r->stored, r->given and r->words, whose names are options, their keys ("trainer.bits"), "hosts",
+ * "ranks-per-host" and "link". */
+void report_read_given(report_page *p, report_run *r);
+
+/* Whether the user has given the same for this name to both runs. */
+bool report_given_agrees(const report_run *a, const report_run *b, const char *name);
+
+/* ---- series.c ---- */
+
+/* Sets p->varied, and the series, legend and style of each run. */
+void report_find_series(report_page *p);
+
+/* The runs that differ from run k only in the seed and in `except`: a key, or a list of options. */
+report_set report_runs_like(const report_page *p, size_t k, const char *except);
+
+/* What tells run k from the others, apart from `except`: "--hosts 15".  It may be "". */
+const char *report_words_of(report_page *p, size_t k, const char *except);
+
+/* One rank with an ordinary optimizer, which is the base of speedups. */
+bool report_is_baseline(const report_run *r);
+
+/* "Omitted (REASON): a, b. ", or "" for no run. */
+const char *report_omitted(report_page *p, report_set runs, const char *reason);
+
+/* ---- sweep.c ---- */
+
+/* Sets the points of s: for each value of by[run] among the runs, the means of x[run] and y[run], and
+ * the range of the latter.  A run whose `by` or y is NAN is skipped. */
+void report_summarize(report_page *p, report_set runs, const double *by,
+                      const double *x, const double *y, plot_series *s);
+
+/* The final quality, time and bytes against the option that the runs vary, if there is one. */
+tally_status report_draw_sweep(report_page *p);
+
+#endif

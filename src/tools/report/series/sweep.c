@@ -1,0 +1,286 @@
+/* sweep.c — the final quality, time and bytes against the option that the runs vary.
+ *
+ * Runs that differ only in that option form a line.  Of several options, the hosts are preferred, then a
+ * number, and then the one with the fewest lines. */
+
+#include "data/json.h"
+#include "tools/report/page.h"
+#include "tools/report/series/series.h"
+
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+typedef struct sweep {
+    const char *option;
+    bool is_numeric;
+    double x[REPORT_RUNS_MOST]; /* of each run; NAN: it does not have the option */
+    const char *categories[REPORT_RUNS_MOST];
+    size_t category_count, line_count;
+    report_set lines[REPORT_RUNS_MOST + 1];
+    report_set references; /* runs that are drawn as horizontal lines */
+    size_t score;          /* 0: no line has two points */
+} sweep;
+
+void report_summarize(report_page *p, report_set runs, const double *by,
+                      const double *x, const double *y, plot_series *s)
+{
+    plot_mean mean = plot_mean_open(s, &p->memory, REPORT_RUNS_MOST);
+
+    for (double at = -(double)INFINITY; at < (double)INFINITY;) {
+        double next = (double)INFINITY;
+
+        for (report_set rest = runs; rest; rest &= rest - 1) {
+            const size_t k = report_first(rest);
+
+            if (by[k] > at)
+                next = fmin(next, by[k]);
+            else if (by[k] >= at && !isnan(y[k]))
+                plot_mean_add(&mean, x[k], y[k]);
+        }
+        plot_mean_end_point(&mean);
+        at = next;
+    }
+}
+
+/* ---- the option ---- */
+
+/* ranks: "3x4", "0-7x12", "all" or "". */
+static double count_ranks(const report_run *r, const char *ranks)
+{
+    double count = strcmp(ranks, "all") == 0 ? report_run_ranks(r) : 0;
+
+    for (char *end; *ranks >= '0' && *ranks <= '9'; ranks = end + (*end != '\0')) {
+        const long first = strtol(ranks, &end, 10);
+
+        count += *end == '-' ? (double)(strtol(end + 1, &end, 10) - first) + 1 : 1;
+    }
+    return count;
+}
+
+/* Returns false if the value is no number.  A run that was not given the option has the value that it
+ * used, unless that is 0 for "none". */
+static bool read_number(const report_run *r, const char *name, double *x)
+{
+    const char *given = tally_json_text_at(r->given, name),
+               *text = *given ? given : report_run_key(r, name);
+    char *end;
+
+    *x = strtod(text, &end);
+    if (strcmp(name, "attack.ranks") == 0)
+        *x = count_ranks(r, text);
+    else if (*given)
+        return !*end && isfinite(*x);
+    else if (*end || !*text || (*x <= 0 && !strchr(name, '.')))
+        *x = (double)NAN;
+    return true;
+}
+
+static double category_of(sweep *s, const report_run *r)
+{
+    const char *words = strchr(tally_json_text_at(r->words, s->option), ' '),
+               *given = tally_json_text_at(r->given, s->option),
+               *label = words && !strchr(s->option, '.') ? words + 1
+                        : *given                         ? given
+                                                         : "default";
+    size_t i = 0;
+
+    while (i < s->category_count && strcmp(s->categories[i], label) != 0)
+        i++;
+    if (i == s->category_count) s->categories[s->category_count++] = label;
+    return (double)i;
+}
+
+/* A run with the lowest value, such as one host or no attacker, may belong to several lines, so the
+ * others begin theirs first. */
+static void find_lines(const report_page *p, sweep *s)
+{
+    const bool is_hosts = strcmp(s->option, "hosts") == 0;
+    report_set rest = report_all(p);
+    double lowest = (double)INFINITY;
+
+    for (size_t k = 0; k < p->count; k++) {
+        lowest = fmin(lowest, s->x[k]);
+        if (isnan(s->x[k]) || (is_hosts && report_is_baseline(&p->runs[k])))
+            s->references |= report_only(k);
+    }
+    rest &= ~s->references;
+    for (size_t i = 0; i < 2 * p->count; i++) {
+        const size_t k = i % p->count;
+
+        if (!(rest & report_only(k)) || (i == k && s->x[k] <= lowest)) continue;
+        const report_set line =
+            report_runs_like(p, k, is_hosts ? "hosts ranks" : s->option);
+
+        for (size_t other = 0; other < p->count; other++)
+            s->score += line >> other & 1 && fabs(s->x[other] - s->x[k]) > 0;
+        s->lines[s->line_count++] = line;
+        rest &= ~line;
+    }
+    if (s->score)
+        s->score = REPORT_RUNS_MOST * (1U + s->is_numeric + is_hosts) - s->line_count;
+}
+
+static sweep sweep_of(const report_page *p, const char *option)
+{
+    sweep s = {option, .is_numeric = true};
+
+    for (size_t k = 0; k < p->count; k++)
+        s.is_numeric &= read_number(&p->runs[k], option, &s.x[k]);
+    for (size_t k = 0; k < p->count && !s.is_numeric; k++)
+        s.x[k] = category_of(&s, &p->runs[k]);
+    find_lines(p, &s);
+    return s;
+}
+
+/* ---- plots ---- */
+
+typedef struct measure {
+    const char *name;
+    plot_axis axis;
+    double value[REPORT_RUNS_MOST]; /* of each run, or NAN */
+    report_set missing;
+} measure;
+
+static measure measure_of(const report_page *p, const char *name, const char *metric,
+                          plot_axis axis)
+{
+    measure m = {name, axis};
+
+    for (size_t k = 0; k < p->count; k++) {
+        const report_run *r = &p->runs[k];
+
+        m.value[k] =
+            report_has_ended(r) ? plot_value(report_run_last(r, metric)) : (double)NAN;
+        if (isnan(m.value[k])) m.missing |= report_only(k);
+    }
+    return m;
+}
+
+static measure quality_of(const report_page *p)
+{
+    static const char *const metrics[][3] = {
+        {"test/accuracy",     "accuracy", "test accuracy"      },
+        {"validate/accuracy", "accuracy", "validation accuracy"},
+        {"test/loss",         "loss",     "test loss"          },
+        {"policy/return",     "return",   "return"             },
+        {"train/loss",        "loss",     "training loss"      },
+    };
+    size_t i = 0;
+
+    while (i + 1 < sizeof metrics / sizeof *metrics &&
+           !report_has_metric(p, metrics[i][0]))
+        i++;
+    return measure_of(p, metrics[i][1], metrics[i][0],
+                      (plot_axis){metrics[i][2], metrics[i][1],
+                                  i < 2 ? PLOT_SHARE : PLOT_NUMBER,
+                                  .may_be_logarithmic = i >= 2});
+}
+
+static measure option_of(report_page *p, const sweep *s)
+{
+    const bool is_hosts = strcmp(s->option, "hosts") == 0;
+    const char *flag = report_flag(p, s->option);
+    const char *word = strcmp(s->option, "attack.ranks") == 0      ? "attackers"
+                       : is_hosts && !report_is_simulated(p->runs) ? "ranks"
+                                                                   : NULL;
+    measure m = {word ? word : flag + strspn(flag, "-")};
+    plot_series values = {0};
+
+    memcpy(m.value, s->x, sizeof m.value);
+    report_summarize(p, report_all(p), s->x, s->x, s->x, &values);
+    m.axis = (plot_axis){
+        word || is_hosts ? m.name : flag,    m.name,
+        .is_logarithmic = is_hosts,          .may_be_logarithmic = s->is_numeric,
+        .category_count = s->category_count, .categories = s->categories,
+        .tick_count = values.count,          .ticks = values.x};
+    return m;
+}
+
+static tally_status draw(report_page *p, const sweep *s, const measure *x,
+                         const measure *y)
+{
+    report_set sets[2 * REPORT_RUNS_MOST];
+    plot_style styles[2 * REPORT_RUNS_MOST];
+    plot_series series[2 * REPORT_RUNS_MOST];
+    const double zeros[REPORT_RUNS_MOST] = {0};
+    plot_chart c = {.name_column = "series",
+                    x->axis,
+                    y->axis,
+                    s->line_count,
+                    series,
+                    .has_range_columns = true};
+    report_set idle = 0;
+
+    memcpy(sets, s->lines, c.count * sizeof *sets);
+    for (size_t k = 0; k < p->count; k++) {
+        if (s->references >> k & 1 && report_first(p->series[k]) == k)
+            sets[c.count++] = p->series[k];
+        if (*p->used_ranks[k]) idle |= report_only(k);
+    }
+    report_choose_styles(p, sets, c.count, styles);
+    for (size_t i = 0; i < c.count; i++) {
+        const bool is_line = i < s->line_count;
+        const size_t k = report_typical(p, sets[i]);
+        const char *words = report_words_of(p, k, s->option);
+        const char *name =
+            !is_line && !isnan(s->x[k])
+                ? report_format(p, "one host%s%s", *words ? ", " : "", words)
+            : *words  ? words
+            : is_line ? (s->is_numeric ? report_method(p, &p->runs[k]) : "all runs")
+                      : report_format(p, "no %s", report_flag(p, s->option));
+
+        series[i] = (plot_series){name, name, .style = styles[i]};
+        series[i].is_level = !is_line && x->axis.ticks;
+        series[i].style.stroke = series[i].is_level         ? PLOT_DASHED
+                                 : is_line && s->is_numeric ? PLOT_LINE_POINTS
+                                                            : PLOT_POINTS;
+        if (series[i].is_level) series[i].style.marker = 0;
+        report_summarize(p, sets[i], is_line ? s->x : zeros, x->value, y->value,
+                         &series[i]);
+    }
+    c.caption.name = report_format(p, "final %s %s", y->name, x->name);
+    c.caption.title = report_format(p, "Final %s against %s", y->name, x->name);
+    c.caption.note = report_format(
+        p, "%s%s%s%s",
+        x->axis.ticks ? ""
+                      : report_format(p, "Each point is a value of %s. ",
+                                      report_flag(p, s->option)),
+        report_omitted(p, y->missing, "unfinished, or without this value"),
+        idle ? "Some runs left ranks idle. " : "",
+        y->axis.unit == PLOT_BYTES || x->axis.unit == PLOT_BYTES ? REPORT_TRAFFIC_NOTE
+                                                                 : "");
+    return report_draw_chart(p, &c);
+}
+
+tally_status report_draw_sweep(report_page *p)
+{
+    sweep best = {0};
+    const char *name;
+    json_t *value;
+
+    if (!p->are_related) return TALLY_OK;
+    json_object_foreach(p->varied, name, value)
+    {
+        const sweep s = sweep_of(p, name);
+
+        if (s.score > best.score) best = s;
+    }
+    if (!best.score) return TALLY_OK;
+    const measure option = option_of(p, &best), quality = quality_of(p);
+    const measure time =
+        measure_of(p, "time", "train/seconds",
+                   (plot_axis){report_time_label(p, "training time (s)"), "seconds",
+                               .may_be_logarithmic = true, .includes_zero = true});
+    const measure bytes = measure_of(p, "bytes", REPORT_ALL_BYTES,
+                                     (plot_axis){"total gradient bytes", "bytes",
+                                                 PLOT_BYTES, .is_logarithmic = true});
+
+    sheet_pictures_begin(&p->sheet);
+    TALLY_TRY(draw(p, &best, &option, &quality));
+    TALLY_TRY(draw(p, &best, &option, &time));
+    TALLY_TRY(draw(p, &best, &option, &bytes));
+    if (best.is_numeric) TALLY_TRY(draw(p, &best, &bytes, &quality));
+    sheet_pictures_end(&p->sheet);
+    return TALLY_OK;
+}

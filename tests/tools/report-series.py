@@ -1,0 +1,101 @@
+"""report-series.py — checks the files that report-series.sh has written."""
+
+import csv
+import json
+import math
+import pathlib
+import re
+import xml.etree.ElementTree as tree
+
+SVG = "{http://www.w3.org/2000/svg}"
+
+
+def table(plot: str) -> list[dict[str, str]]:
+    with open(f"plots/{plot}.csv", newline="", encoding="utf-8") as file:
+        return list(csv.DictReader(file, strict=True))
+
+
+def curve(run: str, metric: str) -> dict[int, float]:
+    lines = map(json.loads, pathlib.Path(run, "metrics.jsonl").read_text(encoding="utf-8").splitlines())
+    return {line["step"]: line["value"] for line in lines if line["name"] == metric}
+
+
+def texts(plot: str) -> list[str]:
+    return [node.text or "" for node in tree.parse(f"plots/{plot}.svg").iter(SVG + "text")]
+
+
+def lines(plot: str) -> dict[str, tree.Element]:
+    """The first path of each drawn series."""
+    groups = [g for g in tree.parse(f"plots/{plot}.svg").iter(SVG + "g") if g.findtext(SVG + "title")]
+    return {g.findtext(SVG + "title", ""): g.findall(SVG + "path")[0] for g in reversed(groups)}
+
+
+def points(plot: str, column: str) -> dict[str, list[float]]:
+    found: dict[str, list[float]] = {}
+    for row in table(plot):
+        found.setdefault(row["series"].lstrip("'"), []).append(float(row[column]))
+    return found
+
+
+def check_range(row: dict[str, str], column: str, values: list[float]) -> None:
+    wanted = {column: sum(values) / len(values), "min": min(values), "max": max(values), "runs": len(values)}
+    assert all(math.isclose(float(row[key]), value) for key, value in wanted.items()), (row, wanted)
+
+
+def check_attacks() -> None:
+    drawn = lines("attacks/loss-steps")
+    assert set(drawn) == {"no attack", "--attack sign_flip:ranks=4", "--attack sign_flip:ranks=1x3-4"}, drawn
+    assert set(drawn) <= set(texts("attacks/loss-steps"))
+    assert len({path.attrib["stroke"] for path in drawn.values()}) == 3
+    runs = table("attacks/loss-steps")
+    assert list(runs[0]) == ["run", "metric", "step", "value"] and len({row["run"] for row in runs}) == 6
+    first, second = (curve(f"attacks/a-s{seed}", "train/current_loss") for seed in (1, 2))
+    means = {int(row["step"]): row for row in table("attacks/loss-steps-range")
+             if (row["series"], row["metric"]) == ("no attack", "train/current_loss")}
+    check_range(means[12], "value", [first[12], second[12]])
+    check_range(means[6], "value", [first[6], (second[4] + second[8]) / 2])
+    assert points("attacks/final-accuracy-attackers", "attackers") == {"--attack sign_flip": [0, 1, 3]}
+    for row, ranks in zip(table("attacks/final-accuracy-attackers"), ("", "4", "1x3-4")):
+        check_range(row, "accuracy", [curve(f"attacks/a{ranks}-s{seed}", "test/accuracy")[12] for seed in (1, 2)])
+    assert "attack sign_flip:ranks=1x3-4" in pathlib.Path("attacks.md").read_text(encoding="utf-8").replace("\\", "")
+
+
+def check_bits() -> None:
+    assert {"--trainer.bits 2", "--trainer.bits 8"} <= set(texts("bits/loss-bytes"))
+    assert any("gradient bytes" in text for text in texts("bits/loss-bytes"))
+    sent = points("bits/final-bytes-trainer-bits", "bytes")
+    assert sent["admm"][0] < sent["admm"][1] < sent["--trainer.quantize none"][0], sent
+
+
+def check_speedups(folder: str, runs: int) -> str:
+    text = pathlib.Path(f"{folder}.md").read_text(encoding="utf-8")
+    rows = [line.strip("| ").split(" | ") for line in text.split("## Scaling")[1].split("\n## ")[0].splitlines()
+            if re.match(r"\| \w+-s\d", line)]
+    speed = {row[0]: float(row[4]) / curve(f"{folder}/{row[0]}", "train/seconds")[12] for row in rows}
+    assert len(speed) == runs, speed
+    for row in rows:
+        assert math.isclose(float(row[7]), speed[row[0]] / speed["one-s1"], rel_tol=0.01), row
+    return text
+
+
+def check_hosts() -> None:
+    assert re.search(r"Omitted \(fewer than 10 timed steps\): short", check_speedups("hosts", 10).replace("\\", ""))
+    for measure in "accuracy", "time", "bytes":
+        assert points(f"hosts/final-{measure}-hosts", "hosts") == \
+            {"--strategy allreduce": [1, 2, 8], "--strategy vote": [2, 8], "one host": [1]}
+        assert "short" in " ".join(texts(f"hosts/final-{measure}-hosts"))
+    colors = {name: path.attrib["stroke"] for name, path in lines("hosts/loss-steps").items()}
+    assert "--strategy vote --hosts 8" in colors and list(colors.values()).count(colors["--hosts 1"]) == 1, colors
+    check_speedups("old", 6)
+    assert set(lines("old/loss-steps")) == {"--hosts 1", "--hosts 2", "--hosts 8"}, lines("old/loss-steps")
+
+
+def check_spike() -> None:
+    heights = [float(y) for y in re.findall(r",([\d.]+)", lines("long/loss-steps")["run"].attrib["d"])]
+    assert len(heights) < 1000 and min(heights) < heights[0] - 10, (len(heights), min(heights), heights[0])
+
+
+check_attacks()
+check_bits()
+check_hosts()
+check_spike()

@@ -1,0 +1,44 @@
+#!/usr/bin/env bash
+# Series of `tally report`: which runs are averaged, what the legend says, the plots against an option, the base of
+# a speedup, and the spikes of a long curve.  report-series.py checks the files.
+. "$(dirname "$0")/../program/lib.sh"
+. "$(dirname "$0")/runs.sh"
+
+here=$(cd "$(dirname "$0")" && pwd)
+cd "$work" || exit 1
+
+train() {
+    "$TALLY" train --data digits --model mlp:hidden=8x8 --threads 1 --quiet --output "$@" 2>err || fail "$1: $(cat err)"
+}
+
+for seed in 1 2; do
+    for ranks in "" 4 1x3-4; do
+        train "attacks/a$ranks-s$seed" --hosts 5 --strategy vote --optimizer signum --steps 12 --seed $seed \
+            --log-every $((seed + 2)) ${ranks:+--attack sign_flip:ranks=$ranks}
+    done
+    for bits in 2 8; do
+        train "bits/b$bits-s$seed" --hosts 2 --strategy pdadmm --steps 3 --trainer.bits $bits --seed $seed
+    done
+    train "hosts/one-s$seed" --hosts 1 --steps 12 --seed $seed
+    for job in allreduce:2 allreduce:8 vote:2 vote:8; do
+        train "hosts/${job/:/}-s$seed" --strategy "${job%:*}" --hosts "${job#*:}" --link 1gbit,50us --steps 12 --seed $seed
+    done
+done
+train bits/none --hosts 2 --strategy pdadmm --steps 3 --trainer.quantize none
+train hosts/short --hosts 4 --link 1gbit,50us --strategy vote --steps 12
+sed -i '/"step":1[0-9],/d' hosts/short/metrics.jsonl
+mkdir old # as before release 0.8, without flags
+for run in hosts/{one,allreduce?}-s?; do
+    cp -r "$run" old
+    edit_manifest "old/${run#*/}" 's/"flags"/"unknown"/'
+done
+train long/run --steps 1500 --log-every 1
+sed -i -E '/^\{"step":701,"name":"train\/current_loss"/s/"value":[^}]*/"value":9.0/' long/run/metrics.jsonl
+
+for runs in attacks bits hosts old long; do
+    "$TALLY" report $runs --plots "plots/$runs" -o $runs.md 2>err || fail "$runs: $(cat err)"
+done
+python3 -B "$here/report-series.py" || fail "the series"
+"$TALLY" report attacks -o loss-steps-range.csv 2>err || fail "$(cat err)"
+cmp -s loss-steps-range.csv plots/attacks/loss-steps-range.csv || fail "the name does not choose the ranges"
+finish
