@@ -278,9 +278,10 @@ static tally_status write_one(const plot_files *files)
             is_printed ? "standard output" : files->path);
     if (files->count == 1 || strstr(files->path, file->name)) return TALLY_OK;
     fputs("--plots FOLDER writes all plots, and a file's name chooses one:", stderr);
-    for (size_t i = 0; i < files->count && i < 8; i++)
-        fprintf(stderr, "%s %s", i ? "," : "", files->at[i].name);
-    fputs(files->count > 8 ? ", ...\n" : "\n", stderr);
+    for (size_t i = 0; i < files->count && i < 12; i++)
+        if (files->at[i].contents[PLOT_SVG].n)
+            fprintf(stderr, "%s %s", i ? "," : "", files->at[i].name);
+    fputs(files->count > 12 ? ", ...\n" : "\n", stderr);
     return TALLY_OK;
 }
 
