@@ -176,7 +176,7 @@ static void write_table(report_page *p)
                                         "clock",
                                         "#seconds",
                                         "#mean ms/step",
-                                        "#" REPORT_TRAFFIC,
+                                        ("#" REPORT_TRAFFIC),
                                         "#bytes/step"};
 
     sheet_table_begin(&p->sheet, false, "Results", sizeof heads / sizeof *heads, heads);
