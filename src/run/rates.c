@@ -1,23 +1,31 @@
-/* rates.c — the time of a step's parts besides the gradient, on a rank that is only described.
+/* rates.c — the modeled time of a rank's work.
  *
- * Each part counts as a number of passes over the weights.  Those of compression are rounded from
- * the column `work ms` of tally bench predict, as timed on one core of a Xeon at 2 GHz. */
+ * A gradient counts by its FLOPs.  Each other part of a step counts as a number of passes over the
+ * weights.  Those of compression are rounded from the column `work ms` of tally bench predict, as timed
+ * on one core of a Xeon at 2 GHz. */
 
 #include "run/rates.h"
 
 #include "tally/codec.h"
 
 #include "base/declaration.h"
+#include "base/spec/pairs.h"
 #include "parallel/exchange/exchange.h"
 
 #include <math.h>
 
 rank_rates rates_of_threads(size_t threads, double max_memory)
 {
-    static const rank_rates core = {.products = 50e9, .memory = 10e9};
+    static const rank_rates core = {.products = 100e9, .memory = 10e9};
 
     return (rank_rates){(double)threads * core.products,
                         fmin((double)threads * core.memory, max_memory)};
+}
+
+bool rates_are_modeled(const tally_config *o)
+{
+    return tally_spec_provides(&tally_comm_family, o->comm, "simulated_ranks") &&
+           !tally_substring_is(tally_spec_value(NULL, o->comm, "clock"), "cpu");
 }
 
 double rates_pass_seconds(const rank_rates *r, size_t weights)

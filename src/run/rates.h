@@ -1,10 +1,12 @@
-/* rates.h — the time of a step's parts besides the gradient, on a rank that is only described.  Local. */
+/* rates.h — the modeled time of a rank's work, for the simulator's default clock and for predictions.
+ * Local. */
 
 #ifndef TALLY_RUN_RATES_H
 #define TALLY_RUN_RATES_H
 
-#include <stddef.h>
+#include "tally/run.h"
 
+/* Zero: times are measured instead. */
 typedef struct rank_rates {
     double products; /* FLOP/s of large matrix products */
     double memory;   /* bytes per second */
@@ -12,6 +14,9 @@ typedef struct rank_rates {
 
 /* Those of so many typical cores, which share a memory of that bandwidth. */
 rank_rates rates_of_threads(size_t threads, double max_memory);
+
+/* Whether these options select the simulator and its modeled clock. */
+bool rates_are_modeled(const tally_config *o);
 
 /* Reading and writing so many weights, and an update of AdamW. */
 double rates_pass_seconds(const rank_rates *r, size_t weights);

@@ -65,10 +65,21 @@ static tally_status exchange_on_links(const cost_job *job, size_t parts,
     return exchange_cost_of(job->options->zero ? direct : spec, &x, cost);
 }
 
+/* An update that is timed apart, or assumed beside a given time, may exceed the step. */
+double cost_gradient_seconds(const cost_job *job)
+{
+    return fmax(job->compute - job->update, job->is_modeled ? 0 : job->compute / 4);
+}
+
 bool cost_uses_tcp(const cost_job *job)
 {
     return job->pass > 0 && job->network.nodes > 1 &&
            tally_network_uses_tcp(&job->network);
+}
+
+double cost_message_seconds(const cost_job *job, double messages)
+{
+    return cost_uses_tcp(job) ? messages * COST_MESSAGE_SECONDS : 0;
 }
 
 double cost_tcp_seconds(const cost_job *job, tally_transfer transfer)
@@ -78,9 +89,12 @@ double cost_tcp_seconds(const cost_job *job, tally_transfer transfer)
 }
 
 /* One thread of each rank does TCP's work, however many it has.  Those threads limit an exchange as
- * a link of their speed would. */
+ * a link of their speed would.  A slower link hides their work, but not that for the first and last
+ * messages. */
 tally_status cost_of_exchange(const cost_job *job, size_t parts, exchange_cost *cost)
 {
+    enum { EXPOSED_MESSAGES = 3 };
+
     TALLY_TRY(exchange_on_links(job, parts, cost));
     if (!cost_uses_tcp(job)) return TALLY_OK;
     const double ranks = tally_ranks_per_node(&job->network);
@@ -93,6 +107,8 @@ tally_status cost_of_exchange(const cost_job *job, size_t parts, exchange_cost *
         (tally_link_cost){COST_MESSAGE_SECONDS / ranks, COST_BYTE_SECONDS / ranks,
                           COST_MESSAGE_SECONDS / ranks};
     TALLY_TRY(exchange_on_links(&serial, parts, &tcp));
+    cost->transfer.seconds +=
+        fmin(cost->transfer.messages, EXPOSED_MESSAGES) * COST_MESSAGE_SECONDS;
     cost->transfer.seconds = fmax(cost->transfer.seconds, tcp.transfer.seconds);
     return TALLY_OK;
 }

@@ -13,7 +13,7 @@
 #include "train/table_cost.h"
 
 /* The time that a core needs to send a message over TCP and receive one; and the same for a byte
- * (bench/overlap).  The simulator's CPU clock charges half of each at either end. */
+ * (bench/overlap).  The simulator charges half of each at either end. */
 #define COST_MESSAGE_SECONDS 20e-6
 #define COST_BYTE_SECONDS    6e-10
 
@@ -32,13 +32,14 @@ typedef struct cost_job {
     const tally_config *options;
     tally_network network; /* of the replicas */
     cost_sizes sizes;
-    /* Seconds on one rank.  All but the first are 0 where only the network counts, as in a simulation. */
+    /* Seconds on one rank.  All but the first are 0 where only gradients and links count. */
     double compute; /* of a step */
     double work;    /* of an exchange: encoding and decoding */
     double pass;    /* to read and write all weights */
     /* serve: the time of a parameter server for decoding a whole push and encoding its reply. */
     double serve;
     double update; /* of the optimizer, which is part of `compute`; 0: not known */
+    bool is_modeled; /* `compute` follows from run/rates.h too, as in a simulation */
     /* Only for the trainer server: rank 0's speed over the mean speed; 0: the speeds are equal. */
     double first_rank_speed;
     /* Only for the trainers admm and layerwise. */
@@ -60,6 +61,7 @@ typedef struct step_cost {
     double hidden; /* seconds of the exchange that the backward pass can overlap */
     double first_compute; /* of rank 0, under admm and layerwise */
     double mean_compute;  /* over the ranks, under admm */
+    double service;       /* of a parameter server for a push, without TCP */
     int workers;          /* batches of a step; 0: it takes all samples */
 } step_cost;
 
@@ -97,8 +99,13 @@ tally_status cost_of_mix(const cost_job *job, step_cost *cost);
 /* The job's exchange on one of `parts` equal parts of the weights. */
 tally_status cost_of_exchange(const cost_job *job, size_t parts, exchange_cost *cost);
 
-/* Whether TCP takes the time of the job's processors; and so many seconds for a transfer's bytes. */
+/* The part of job->compute that is not the update. */
+double cost_gradient_seconds(const cost_job *job);
+
+/* Whether TCP takes the time of the job's processors; and so many seconds for messages, and for a
+ * transfer's bytes. */
 bool cost_uses_tcp(const cost_job *job);
+double cost_message_seconds(const cost_job *job, double messages);
 double cost_tcp_seconds(const cost_job *job, tally_transfer transfer);
 
 /* The seconds of a transfer that no computation can overlap: TCP, and the copies within a node. */

@@ -103,8 +103,8 @@ done
 for clock in "" --bare; do
     holds "r['transport'] == 'rdma'" exchange --parameters 10k --hosts 2 --link 25gbit,25us,rdma --strategy allreduce --quiet $clock
 done
-"$TALLY" train --data digits --steps 1 --hosts 2 --link 25gbit,2us,tcp >"$work/out" 2>&1 || fail "train with tcp"
-grep -q "TCP only with --comm sim:clock=cpu" "$work/out" || fail "the FLOP clock ignores tcp silently"
+step_over() { "$TALLY" train --data digits --steps 2 --hosts 2 --link "25gbit,2us,$1" --json 2>/dev/null | field seconds; }
+python3 -c "assert $(step_over tcp) > $(step_over rdma)" || fail "the modeled clock ignores tcp"
 # Nine layers fill five hosts of two ranks.
 for bench in predict exchange; do
     holds "rows[0]['idle_hosts'] == 1 and 'one batch' in str(r['notes'])" \
@@ -128,7 +128,7 @@ holds "abs(rows[0]['bytes_per_host'] / 20050 - 1) < 0.05" predict --data digits 
 # ---- one spelling ----
 seconds() { "$TALLY" train --data digits --model mlp:hidden=8 --steps 3 --quiet --json "$@" | field seconds; }
 short=$(seconds --hosts 3 --ranks-per-host 2 --link "100 Mbit/s,20ms,tcp")
-[[ -n $short && $short == "$(seconds --comm sim:ranks=6,node=2,alpha=20e-3,beta=8e-8,gap=10e-6,congestion=1)" ]] || fail "train --link differs from --comm"
+[[ -n $short && $short == "$(seconds --comm sim:ranks=6,node=2,alpha=20e-3,beta=8e-8,gap=10e-6,congestion=1,overheads=1)" ]] || fail "train --link differs from --comm"
 holds "[(x['ranks'], x['bytes']) for x in rows] == [(2, 8000), (4, 8000)] and rows[0]['median_us'] > 2e4" \
     exchange --hosts 2..4 --link 1gbit,20ms --sizes 8kB --exchange allreduce
 tiny=(train --data digits --model mlp:hidden=8 --steps 1 --threads 1 --link "1gbit,1ms")

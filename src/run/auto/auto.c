@@ -41,7 +41,7 @@
 /* Below so many bytes of weights and activations, nobody checks that a plan fits. */
 static const double small_bytes = 16 << 20;
 
-/* On one host, or where only FLOPs count, --strategy async leaves a shorter run as it is. */
+/* On one host, or under the modeled clock, --strategy async leaves a shorter run as it is. */
 static const double min_seconds = 0.15;
 
 /* Where the time of a step comes from: one of the two is NULL. */
@@ -207,7 +207,8 @@ static bool has_alternatives(const tally_run *run, const auto_conditions *c)
 
 bool auto_keeps_server_defaults(const auto_conditions *c, const auto_choice *choice)
 {
-    const bool is_timed = c->timings.pass > 0 && c->job.network.nodes > 1;
+    const bool is_timed =
+        c->timings.pass > 0 && !c->job.is_modeled && c->job.network.nodes > 1;
 
     if (c->base != AUTO_SERVER || c->max_clients > 0) return false;
     return (!strstr(choice->flags, " --") && !choice->idle_ranks) ||

@@ -7,6 +7,7 @@
 #include "base/status.h"
 #include "base/text.h"
 #include "comm/subset.h"
+#include "comm/transport/sim/sim.h"
 #include "parallel/attack/attack.h"
 #include "parallel/partition/shards.h"
 #include "run/auto/hosts.h"
@@ -46,6 +47,8 @@ auto_conditions auto_conditions_of(const tally_run *request, const tally_run *ru
         .request = request,
         .facts = run_internals_of(run) ? &run_internals_of(run)->facts : NULL,
         .job.network = tally_network_block(&all, stages),
+        .job.is_modeled = sim_counts_flops(run->comm),
+        .rates = workload_rates(run),
         .comm = stages == 1 && run->comm->topology ? run->comm : NULL,
         .base = auto_is_async(request) ? AUTO_SERVER : AUTO_EXACT,
         .may_drop_hosts =

@@ -29,8 +29,7 @@ typedef struct auto_conditions {
     size_t base; /* the method of the request as it is: all-reduce, or the server */
     bool may_drop_hosts;
     bool may_dedicate, may_colocate; /* servers on their own ranks, or on all */
-    const rank_rates
-        *rates;           /* from which the timings follow; NULL: they are measured */
+    rank_rates rates;                /* from which the timings follow */
     auto_timings timings; /* of the slowest rank */
     const double *times;  /* of each rank of comm, relative to that; NULL: equal */
     auto_speeds speeds;

@@ -135,7 +135,7 @@ static bool would_update_rows(const run_forecast *f, const tally_run *run,
     const cost_table *t = &f->load.sizes.table;
 
     return t->rows && !t->has_tokens && !f->load.updates_rows &&
-           !sim_counts_flops(run->comm) && !run_find_row_obstacle(one_host);
+           isfinite(workload_rates(run).memory) && !run_find_row_obstacle(one_host);
 }
 
 /* start: the seconds that one host needs before its first step.  A pipeline gets no flags, since
@@ -288,7 +288,7 @@ static void take_load(run_forecast *f, const tally_run *run, double gradient)
     if (shares && shares->counts[0])
         gradient *= (double)run->sampler.batch / (double)shares->counts[0];
     f->load = workload_of_steps(run, gradient, 0);
-    if (workload_add_update(&f->load, run, NULL)) tally_error_clear();
+    if (workload_add_update(&f->load, run, workload_rates(run))) tally_error_clear();
 }
 
 /* How much longer the remaining steps take than the timed ones, since a network may grow. */

@@ -12,6 +12,7 @@
 #include "parallel/buckets/owner_exchange.h"
 #include "parallel/exchange/levels.h"
 #include "run/auto/timing.h"
+#include "run/config/config.h"
 #include "run/config/micro_batches.h"
 #include "run/step_cost.h"
 #include "train/learner/work_distribution.h"
@@ -19,6 +20,7 @@
 
 #include <math.h>
 #include <stdlib.h>
+#include <string.h>
 
 /* Latencies that a run waits for outside its steps: at its start and end, and in an evaluation. */
 enum { START_HOPS = 20, END_HOPS = 25, EVALUATION_HOPS = 4 };
@@ -145,6 +147,7 @@ double auto_orthogonalization_seconds(const workload *w, double flop,
     const char *rule = job->options->rule;
 
     if (!tally_spec_provides(&tally_rule_family, rule, "orthogonal_updates")) return 0;
+    is_local |= !tally_config_is_default("mix", job->options->mix);
     return is_local || tally_substring_is(tally_spec_value(NULL, rule, "signs"), "true")
                ? w->matrix_flops * flop
                : orthogonalization_seconds(w, flop, job);
@@ -161,6 +164,21 @@ static double step_seconds(cost_job job)
     return (double)INFINITY;
 }
 
+static cost_job job_of(const auto_conditions *c, const tally_config *o, size_t method,
+                       tally_network network)
+{
+    cost_job job = c->job;
+
+    job.options = o;
+    job.network = network;
+    job.sizes = c->timings.load.sizes;
+    job.pass = c->timings.pass;
+    job.work = c->timings.work[method];
+    job.serve = c->timings.serve[method];
+    job.update = c->timings.update;
+    return job;
+}
+
 void auto_predict(const auto_conditions *c, const tally_config *o, auto_plan *plan)
 {
     const auto_method *method = &auto_methods[plan->method];
@@ -174,7 +192,7 @@ void auto_predict(const auto_conditions *c, const tally_config *o, auto_plan *pl
     const double per_epoch = steps_per_epoch(c, o, workers);
     const char *servers = tally_spec_value(NULL, o->trainer, "servers").at;
     workload w = c->timings.load;
-    cost_job job = c->job;
+    cost_job job = job_of(c, o, plan->method, net);
 
     workload_scale(&w, time);
     plan->micro_batch = (double)o->batch;
@@ -188,17 +206,8 @@ void auto_predict(const auto_conditions *c, const tally_config *o, auto_plan *pl
 
     job.compute = workload_step(&w, filled * plan->micro_batch,
                                 plan->global_batch / workers / plan->micro_batch);
-    job.options = o;
-    job.network = net;
-    job.sizes = w.sizes;
-    job.pass = c->timings.pass;
-    job.work = c->timings.work[plan->method];
-    job.serve = c->timings.serve[plan->method];
-    job.update = time * c->timings.update;
+    job.update *= time;
     if (has_servers && c->times && c->comm) job.first_rank_speed = time / c->times[0];
-    /* A compressed exchange has two messages for each peer, too short for the link to hide that. */
-    if (job.work > 0 && cost_uses_tcp(&job) && !has_servers)
-        job.work += 2 * (net.ranks - 1) * COST_MESSAGE_SECONDS;
     plan->compute = job.compute;
     plan->step_seconds = step_seconds(job);
     plan->step_seconds += auto_orthogonalization_seconds(&w, time * c->timings.flop,
@@ -257,4 +266,36 @@ auto_plan auto_predict_given(auto_conditions c, const tally_config *o,
 
     if (!clock || !auto_time_given(&c, o, clock)) auto_predict(&c, o, &plan);
     return plan;
+}
+
+/* The simulator sends the messages, so they are free here.  Options without a cost have only their update. */
+sim_charges auto_charges(const tally_run *run)
+{
+    const tally_config *o = run->options;
+    const double speed = sim_speed_of(run->comm), memory = workload_rates(run).memory;
+
+    if (!(memory > 0) || isinf(memory)) return (sim_charges){0};
+    if (!tally_trainer_has(run->trainer, TALLY_STEPS_BY_RULE) ||
+        tally_provides(&run->trainer->about, NULL, "layer_stages"))
+        return (sim_charges){.messages = true};
+    auto_conditions c = auto_conditions_of(run, run);
+    workload *w = &c.timings.load;
+    step_cost cost = {0};
+
+    *w = workload_of_model(run);
+    if (workload_add_update(w, run, c.rates) || auto_time_given(&c, o, run->comm))
+        tally_error_clear();
+    cost_job job = job_of(&c, o, method_of(o), c.job.network);
+
+    job.network.protocol = TALLY_PROTOCOL_RDMA;
+    if (job.network.ranks > 1 && run_step_cost(job, &cost)) tally_error_clear();
+    memset(job.network.link, 0, sizeof job.network.link);
+    const double update =
+        workload_step(w, (double)o->batch, fmax((double)o->accumulate, 1));
+    const double muon = auto_orthogonalization_seconds(w, w->per_flop, &job, false);
+
+    if (!tally_provides(&run->trainer->about, NULL, "server_ranks"))
+        return (sim_charges){true, speed * (update + muon), speed * cost.work};
+    return (sim_charges){true, speed * update, speed * (job.work + muon),
+                         speed * (job.network.ranks > 1 ? cost.service : update)};
 }

@@ -6,6 +6,7 @@
 #ifndef TALLY_RUN_AUTO_PREDICTION_H
 #define TALLY_RUN_AUTO_PREDICTION_H
 
+#include "comm/transport/sim/sim.h"
 #include "run/auto/conditions.h"
 
 enum { AUTO_ALL_SERVE = -1 };
@@ -43,6 +44,9 @@ auto_plan auto_predict_given(auto_conditions c, const tally_config *o,
 /* Only those timings, as the method AUTO_SERVER or AUTO_EXACT. */
 tally_status auto_time_given(auto_conditions *c, const tally_config *o,
                              const tally_comm *clock);
+
+/* The terms of that prediction which the modeled clock charges an open run.  Local. */
+sim_charges auto_charges(const tally_run *run);
 
 /* The time of its computation, relative to that on the slowest rank of the job. */
 double auto_relative_time(const auto_conditions *c, const auto_plan *plan);

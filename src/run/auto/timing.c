@@ -81,8 +81,8 @@ static tally_status update(void *context, uint64_t repeat, tally_real *v)
         (tally_span){0, count}, v, (tally_view){.values = v + count}, NULL);
 }
 
-tally_status timing_of_update(const tally_comm *c, const rank_rates *rates,
-                              size_t weights, double *seconds)
+tally_status timing_of_update(const tally_comm *c, rank_rates rates, size_t weights,
+                              double *seconds)
 {
     enum { MAX_GROWTH = 8 };
 
@@ -92,9 +92,9 @@ tally_status timing_of_update(const tally_comm *c, const rank_rates *rates,
     tally_rule optimizer = {0};
 
     *seconds = 0;
-    if (sim_counts_flops(c) || count == 0) return TALLY_OK;
-    if (rates) {
-        *seconds = rates_update_seconds(rates, weights);
+    if (count == 0) return TALLY_OK;
+    if (rates.memory > 0) {
+        *seconds = rates_update_seconds(&rates, weights);
         return TALLY_OK;
     }
     tally_status status = tally_layout_add(&layout, "w", TALLY_WEIGHT, 1, &count);
@@ -119,18 +119,15 @@ static tally_status multiply(void *side, uint64_t repeat, tally_real *v)
 
 static tally_status time_product(const tally_comm *c, size_t side, double *seconds)
 {
-    *seconds = 0;
-    if (sim_counts_flops(c)) return TALLY_OK;
     TALLY_TRY(time_repeats(c, multiply, &side, 2 * side * side, seconds));
     *seconds /= 2 * (double)(side * side * side);
     return TALLY_OK;
 }
 
-tally_status timing_of_flop(const tally_comm *c, const rank_rates *rates,
-                            double *seconds)
+tally_status timing_of_flop(const tally_comm *c, rank_rates rates, double *seconds)
 {
-    if (rates && !sim_counts_flops(c)) {
-        *seconds = 1 / rates->products;
+    if (rates.products > 0) {
+        *seconds = 1 / rates.products;
         return TALLY_OK;
     }
     return time_product(
@@ -209,18 +206,16 @@ static tally_status time_weights(exchange_trial t, size_t weights, double *worke
     return TALLY_OK;
 }
 
-tally_status timing_of_pass(const tally_comm *c, const rank_rates *rates,
-                            size_t weights, double *seconds)
+tally_status timing_of_pass(const tally_comm *c, rank_rates rates, size_t weights,
+                            double *seconds)
 {
     enum { GATHER_PASSES = 3 }; /* of an uncompressed gather on one rank */
 
     const exchange_trial trial = {.clock = c, .exchange = "gather", .codec = "fp32"};
     double server;
 
-    *seconds = 0;
-    if (sim_counts_flops(c)) return TALLY_OK;
-    if (rates) {
-        *seconds = rates_pass_seconds(rates, weights);
+    if (rates.memory > 0) {
+        *seconds = rates_pass_seconds(&rates, weights);
         return TALLY_OK;
     }
     TALLY_TRY(time_weights(trial, weights, seconds, &server));
@@ -229,7 +224,7 @@ tally_status timing_of_pass(const tally_comm *c, const rank_rates *rates,
 }
 
 /* Gossip and the row server have no exchange, but encode and decode as gather does. */
-tally_status timing_of_compression(const tally_comm *c, const rank_rates *rates,
+tally_status timing_of_compression(const tally_comm *c, rank_rates rates,
                                    const tally_config *o, size_t weights,
                                    double *worker, double *server)
 {
@@ -238,12 +233,11 @@ tally_status timing_of_compression(const tally_comm *c, const rank_rates *rates,
     exchange_trial trial = {.clock = c, .codec = o->codec};
 
     *worker = *server = 0;
-    if (sim_counts_flops(c) || (is_exact && !tally_coding_wanted(o->codec)))
-        return TALLY_OK;
+    if (is_exact && !tally_coding_wanted(o->codec)) return TALLY_OK;
     if (!tally_trainer_spec_has(o->trainer, TALLY_HAS_CONSISTENCY))
         trial.exchange = is_exact ? "gather" : o->exchange;
-    if (!rates) return time_weights(trial, weights, worker, server);
-    *worker = rates_coding_seconds(rates, trial.exchange, o->codec, weights);
+    if (!(rates.memory > 0)) return time_weights(trial, weights, worker, server);
+    *worker = rates_coding_seconds(&rates, trial.exchange, o->codec, weights);
     *server = trial.exchange ? 0 : *worker;
     return TALLY_OK;
 }

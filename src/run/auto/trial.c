@@ -53,7 +53,7 @@ static bool measure_gradients(const tally_run *run, workload *w)
     return trial_times_gradients(run) &&
            (!run_internals_of(run)->is_described ||
             tally_config_is_default("estimator", run->options->estimator)) &&
-           !workload_measure(run, samples, w);
+           !workload_measure(run, samples, workload_rates(run), w);
 }
 
 /* A rank has only one stage, so the whole network is timed beside it: built if it is small, and
@@ -126,6 +126,7 @@ static tally_status configure(trial *t)
     snprintf(count, sizeof count, "%llu",
              (unsigned long long)tally_holdout_count(size, real->source.train_count));
     TALLY_TRY(tally_run_set(&t->run, "validate", count));
+    if (sim_counts_flops(real->comm)) return TALLY_OK; /* the same on any machine */
     snprintf(count, sizeof count, "%zu", tally_run_threads(real));
     return tally_run_set(&t->run, "threads", count);
 }
@@ -155,7 +156,8 @@ static tally_status measure(trial *t)
                                : run->steps / (uint64_t)t->real->workers;
 
     if (trial_times_gradients(run))
-        return workload_measure(run, trial_share * (double)(steps * batch), t->result);
+        return workload_measure(run, trial_share * (double)(steps * batch),
+                                workload_rates(run), t->result);
     t->wanted = tally_min(tally_max(steps / 100, MIN_STEPS), MAX_STEPS);
     run->after_step = after_step;
     const tally_status status = run->trainer->train(run);
@@ -172,6 +174,8 @@ static tally_status train_replica(tally_comm *c, void *context)
     if (!status) status = t->ops->open(&t->run, c, &t->real->source);
     if (!status) {
         run_confine_order(&t->run, t->real);
+        run_internals_of(&t->run)->omits_overheads =
+            run_internals_of(t->real)->omits_overheads;
         status = measure(t);
         workload_count_evaluations(t->result, &t->run, t->real->options);
     }

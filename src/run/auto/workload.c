@@ -134,20 +134,28 @@ void workload_count_evaluations(workload *w, const tally_run *run,
         w->epoch_rows = fmin(w->test_rows, w->rows / 3);
 }
 
+workload workload_of_model(const tally_run *run)
+{
+    workload w = {.sizes = run_cost_sizes(run, powersgd_rank()),
+                  .updates_rows =
+                      run->learner->updates_rows ||
+                      tally_provides(&run->trainer->about, NULL, "sharded_table"),
+                  .rows = (double)run->sampler.train_count,
+                  .test_rows = (double)run->sampler.test_count};
+
+    count_matrices(&run->f->layout, &w);
+    return w;
+}
+
 /* The forward pass is a third of a gradient, or half of it if most weights are frozen. */
 static workload count_work(const tally_run *run)
 {
     uint64_t rows[MAX_ROWS];
     const tally_objective *f = run->f;
     const tally_samples some = draw(run, MAX_ROWS, rows);
-    workload w = {.sizes = run_cost_sizes(run, powersgd_rank()),
-                  .updates_rows =
-                      run->learner->updates_rows ||
-                      tally_provides(&run->trainer->about, NULL, "sharded_table"),
-                  .per_batch = work_of(run, (tally_samples){0}),
-                  .rows = (double)run->sampler.train_count,
-                  .test_rows = (double)run->sampler.test_count};
+    workload w = workload_of_model(run);
 
+    w.per_batch = work_of(run, (tally_samples){0});
     w.per_sample = (work_of(run, some) - w.per_batch) / (double)some.count;
     if (f->ops->cost)
         w.bytes_per_sample = f->ops->cost(f, some).bytes / (double)some.count;
@@ -155,7 +163,6 @@ static workload count_work(const tally_run *run)
         w.per_evaluated =
             w.per_sample /
             (tally_config_is_default("adapter", run->options->adapter) ? 3 : 2);
-    count_matrices(&f->layout, &w);
     workload_count_evaluations(&w, run, run->options);
     return w;
 }
@@ -168,6 +175,27 @@ static double trainer_key(const tally_run *run, const char *key)
 
     tally_options_get(&run->trainer->about, run->trainer_options, key, text);
     return strtod(text, NULL);
+}
+
+double workload_flops(const tally_run *run)
+{
+    return trainer_key(run, "flops") * sim_speed_of(run->comm);
+}
+
+/* A program with an objective or a trainer of its own declares its time with tally_spend. */
+rank_rates workload_rates(const tally_run *run)
+{
+    const sim *o = run->comm->options;
+
+    if (!sim_counts_flops(run->comm)) return (rank_rates){0};
+    if (!tally_provides(&run->comm->ops->about, NULL, "simulated_ranks") ||
+        !(o->overheads > 0) || run->objective ||
+        run_internals_of(run)->omits_overheads || !(workload_flops(run) > 0))
+        return (rank_rates){(double)INFINITY, (double)INFINITY};
+    const rank_rates typical =
+        rates_of_threads(tally_max(run->options->threads, 1), sim_memory_bandwidth(o));
+
+    return (rank_rates){workload_flops(run), sim_speed_of(run->comm) * typical.memory};
 }
 
 static double sleep_seconds(const tally_run *run)
@@ -278,8 +306,7 @@ static void cache_features(const tally_run *run, double per_flop, workload *w)
 }
 
 /* Scattered rows miss the cache, and take longer than as many dense weights. */
-tally_status workload_add_update(workload *w, const tally_run *run,
-                                 const rank_rates *rates)
+tally_status workload_add_update(workload *w, const tally_run *run, rank_rates rates)
 {
     enum { SCATTER_FACTOR = 3, MIN_WIDTH = 8 };
 
@@ -301,7 +328,8 @@ tally_status workload_add_update(workload *w, const tally_run *run,
     return TALLY_OK;
 }
 
-tally_status workload_measure(const tally_run *run, double samples, workload *w)
+tally_status workload_measure(const tally_run *run, double samples, rank_rates rates,
+                              workload *w)
 {
     double per_flop = 0;
 
@@ -309,7 +337,7 @@ tally_status workload_measure(const tally_run *run, double samples, workload *w)
     w->timed = (size_t)recipe_clamp(samples / (double)run->options->batch - 1,
                                     MIN_REPEATS, WORKLOAD_MAX_TIMED);
     if (sim_counts_flops(run->comm))
-        per_flop = 1 / (trainer_key(run, "flops") * sim_speed_of(run->comm));
+        per_flop = 1 / (isinf(rates.products) ? workload_flops(run) : rates.products);
     else if (run_internals_of(run)->is_described)
         TALLY_TRY(timing_of_layer_flop(run->comm, &per_flop));
     else
@@ -318,7 +346,7 @@ tally_status workload_measure(const tally_run *run, double samples, workload *w)
     if (sim_counts_flops(run->comm) || run_internals_of(run)->is_described)
         w->per_flop = per_flop;
     if (run_will_cache_features(run)) cache_features(run, per_flop, w);
-    TALLY_TRY(workload_add_update(w, run, NULL));
+    TALLY_TRY(workload_add_update(w, run, rates));
     w->update += sleep_seconds(run);
     return TALLY_OK;
 }
@@ -331,11 +359,14 @@ tally_status workload_split(workload *w, const tally_run *run)
         o->accumulate ? (double)o->accumulate : w->rows / run->workers / batch;
     __attribute__((cleanup(tally_objective_close))) tally_objective first = {0};
     const pipeline_schedule schedule = run_stage_schedule(o, &run->source, 1);
+    const tally_network net = tally_network_of(run->comm);
+    const bool has_free_messages = sim_counts_flops(run->comm) &&
+                                   (isinf(workload_rates(run).memory) ||
+                                    net.nodes == 1 || !tally_network_uses_tcp(&net));
     const cost_job job = {.options = o,
-                          .network = tally_network_of(run->comm),
+                          .network = net,
                           .compute = workload_step(w, batch, batches) - w->update,
-                          .work =
-                              sim_counts_flops(run->comm) ? 0 : COST_MESSAGE_SECONDS,
+                          .work = has_free_messages ? 0 : COST_MESSAGE_SECONDS,
                           .net = &first,
                           .samples = (size_t)w->rows};
     double seconds;
@@ -355,9 +386,11 @@ tally_status workload_split(workload *w, const tally_run *run)
 step_cost workload_layer_cost(const workload *w, const tally_run *run,
                               tally_network network, uint64_t first, uint64_t end)
 {
+    const rank_rates rates = workload_rates(run);
     const cost_job job = {
         .options = run->options,
         .network = network,
+        .pass = rates.memory > 0 ? rates_pass_seconds(&rates, w->sizes.weights) : 0,
         .compute = w->per_batch + (double)run->options->batch * w->per_sample,
         .net = run->f,
         .samples = (size_t)w->rows,

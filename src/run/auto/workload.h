@@ -37,12 +37,22 @@ void workload_scale(workload *w, double factor);
 /* Sorts the seconds of timed gradients, notes the late ones, and returns their median. */
 double workload_take_times(workload *w, double *seconds, size_t count);
 
+/* The FLOP/s of a simulated rank, by --trainer.flops. */
+double workload_flops(const tally_run *run);
+
+/* The rates of this rank under the modeled clock; infinite if only gradients take time. */
+rank_rates workload_rates(const tally_run *run);
+
+/* Only the sizes of an open run's model, without any time. */
+workload workload_of_model(const tally_run *run);
+
 /* The workload of an open run whose steps take so long, at its own batch size. */
 workload workload_of_steps(const tally_run *run, double gradient, double update);
 
 /* Times gradients of an open run without a pipeline, on about so many samples in all.  Its weights
  * and buffers stay as they are.  A network that is only described gets the speed of a matrix product. */
-tally_status workload_measure(const tally_run *run, double samples, workload *w);
+tally_status workload_measure(const tally_run *run, double samples, rank_rates rates,
+                              workload *w);
 
 /* Turns the workload of the whole network into that of the replicas of a run's pipeline, whose
  * step includes the stages' waiting for each other. */
@@ -60,7 +70,6 @@ void workload_count_evaluations(workload *w, const tally_run *run,
 cost_sizes workload_sizes_of(const tally_objective *f);
 
 /* Adds the seconds of the optimizer's update, and sets per_flop unless it is known.  rates: as in timing.h. */
-tally_status workload_add_update(workload *w, const tally_run *run,
-                                 const rank_rates *rates);
+tally_status workload_add_update(workload *w, const tally_run *run, rank_rates rates);
 
 #endif

@@ -8,6 +8,8 @@
 
 #include <jansson.h>
 
+#define OVERHEADS_KEY "modeled_overheads"
+
 typedef struct tally_saved_schema {
     bool found;             /* there is an earlier run */
     char *schema;           /* owned; as tally_source_open_as takes it; may be NULL */
@@ -16,6 +18,7 @@ typedef struct tally_saved_schema {
     bool holds_out, has_same_data; /* as far as --data tells */
     uint64_t order;                /* in block order, the hash of its blocks; else 0 */
     bool keeps_units;              /* in block order, without data/order/deal.h */
+    bool has_overheads;            /* its simulation charges more than gradients */
     char exchange[PLAN_EXCHANGE_MAX]; /* its --exchange */
     char shards[64];                  /* its --shards, in block order */
 } tally_saved_schema;

@@ -7,6 +7,7 @@
 #include "base/spec/pairs.h"
 #include "run/elastic/supervision.h"
 #include "run/plan/job.h"
+#include "run/rates.h"
 #include "train/admm/plan/layout.h"
 
 #include <stdlib.h>
@@ -296,6 +297,10 @@ tally_status plan_choose_components(tally_run *request, bool rate_is_for_sgd)
         if (trains_model_on_data(&s->selection))
             choose_for_optimizer(&j, rate_is_for_sgd);
     }
+    if (s->resolved->threads > 1 && rates_are_modeled(s->resolved))
+        recipe_set_count(&j.recipe, "trainer.flops",
+                         rates_of_threads(s->resolved->threads, 0).products,
+                         "the modeled speed of the threads");
     plan_choose_precision(&j);
     TALLY_TRY(j.status);
     return tally_config_resolve(request);

@@ -9,6 +9,7 @@
 #include "comm/monitor/watch.h"
 #include "model/buffers.h"
 #include "run/accounting.h"
+#include "run/auto/prediction.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/policy.h"
 #include "run/checkpoint/rewind/healthy.h"
@@ -135,8 +136,10 @@ static tally_status call_trainer(tally_run *run)
     retransmissions_begin(&retransmissions, run);
     comm_usage_switch(c, COMM_GRADIENTS);
     c->usage->others_train = tally_trainer_has(run->trainer, TALLY_LOSES_RANKS);
+    sim_set_charges(c, auto_charges(run));
     const tally_status status = run->trainer->train(run);
 
+    sim_set_charges(c, (sim_charges){0});
     retransmissions_end(&retransmissions, run);
     comm_usage_switch(c, COMM_CONTROL);
     c->usage->others_train = false;

@@ -111,7 +111,6 @@ static tally_status simulate_network(launch *l)
 
     TALLY_TRY(tally_run_set(&l->simulator, "comm", call->comm));
     TALLY_TRY(cli_network_simulate(&call->network, &l->simulator));
-    cli_network_warn_of_clock(&call->network, &l->simulator);
     TALLY_TRY(tally_config_resolve(&l->simulator));
     call->comm = l->simulator.options->comm;
     return TALLY_OK;

@@ -209,7 +209,9 @@ static void add_stage(const layout *l, size_t depth, double share, step_cost *co
         const tally_transfer cut =
             group ? cut_cost(&own, group, b.inputs) : (tally_transfer){0};
         const double weight = share * own.team.ranks / l->job->network.ranks;
-        const double busy = b.compute + b.sums.seconds;
+        const double busy =
+            b.compute + b.sums.seconds +
+            cost_message_seconds(l->job, b.sums.messages + cut.messages);
 
         if (group == 0) cost->first_compute += share * b.compute;
         compute = fmax(compute, b.compute);

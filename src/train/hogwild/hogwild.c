@@ -34,6 +34,7 @@
 #include "comm/monitor/watch.h"
 #include "comm/tags.h"
 #include "comm/transport/mpi/library.h"
+#include "comm/transport/sim/sim.h"
 #include "model/buffers.h"
 #include "train/async_stats.h"
 #include "train/batch.h"
@@ -145,6 +146,7 @@ static tally_status compute(worker *h, uint64_t ticket, tally_step t,
                                      score));
     double end = tally_now(c);
     tally_trace_turn(c->trace, "apply", end);
+    tally_spend(c, sim_charges_of(c).update + sim_charges_of(c).coding);
     h->mine.worker.computing += end - begin;
     h->mine.worker.starved += trainer_starved(
         c, begin, busy, o->nap + tally_learner_delayed(&h->learner) - lingered);

@@ -11,6 +11,7 @@
 
 #include "comm/monitor/trace.h"
 #include "comm/monitor/watch.h"
+#include "comm/transport/sim/sim.h"
 #include "train/nap.h"
 
 #include <math.h>
@@ -154,10 +155,24 @@ static void update_spent(step_timing *t, double seconds)
     spent->apply = fmax(0, spent->steps - spent->gradient - spent->exchange);
 }
 
+/* The modeled work of the exchange is half encoding and half decoding. */
+static void charge_overheads(comm_timer *t)
+{
+    const sim_charges charges = sim_charges_of(t->comm);
+    const double coding = charges.coding / sim_speed_of(t->comm);
+
+    tally_spend(t->comm, charges.coding + charges.update);
+    t->encode += coding / 2;
+    t->decode += coding / 2;
+    t->exposed += coding;
+}
+
 void step_timing_end_step(step_timing *t, const step_summary *verdict,
                           const compute_time *all)
 {
     tally_comm *c = t->comm.comm;
+
+    charge_overheads(&t->comm);
     double now = tally_now(c), seconds = now - t->at_start.time;
 
     tally_trace_turn(c->trace, NULL, now);

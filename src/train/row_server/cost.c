@@ -29,8 +29,9 @@ tally_status row_server_cost(const void *chosen, const cost_job *job, step_cost 
     cost->exchange = tally_cost_sharded(
         net, sizeof(row_message) + values * push / net->ranks + 2 * numbers,
         sizeof(row_message) + values * reply / net->ranks, 1);
-    cost->work =
-        cost_of_row_copies(job, 4 * rows) + cost_of_row_compression(job, values);
+    cost->work = cost_of_row_copies(job, 4 * rows) +
+                 cost_of_row_compression(job, values) +
+                 cost_message_seconds(job, 2 * cost->exchange.messages);
     if (o->prefetch)
         cost->hidden = fmin(job->compute, cost->exchange.seconds -
                                               cost_host_seconds(job, cost->exchange));

@@ -8,6 +8,7 @@
 
 #include "train/row_server/worker.h"
 
+#include "comm/transport/sim/sim.h"
 #include "optim/rows/row_update.h"
 #include "train/nap.h"
 
@@ -76,6 +77,7 @@ static tally_status compute(row_worker *w, served_batch *b, row_step_score *sum)
     TALLY_TRY(tally_working_set_gradient(&b->set, net, w->dense, w->gradient, &score));
     if (w->clip) clip(w, &b->set.rows);
     w->gradient_seconds += tally_now(c) - begin;
+    TALLY_TRY(spend(c, sim_charges_of(c).update + sim_charges_of(c).coding));
     sum->loss_sum += score.loss_sum;
     sum->correct += (double)score.correct;
     sum->count += (double)score.count;

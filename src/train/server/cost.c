@@ -379,7 +379,7 @@ tally_status server_cost(const void *chosen, const cost_job *job, step_cost *cos
     traffic t = {.net = &job->network,
                  .in_flight = (double)o->in_flight,
                  .max_lead = server_max_lead(o),
-                 .shares_links = job->pass > 0};
+                 .shares_links = job->pass > 0 && !job->is_modeled};
 
     TALLY_TRY(read_roles(o, &t));
     const size_t slice = tally_divide_up(job->sizes.weights, (size_t)t.servers);
@@ -391,13 +391,13 @@ tally_status server_cost(const void *chosen, const cost_job *job, step_cost *cos
     const bool colocated = t.servers == t.net->ranks;
 
     cost->workers = t.workers;
-    const double tcp = cost_uses_tcp(job) ? 2 * COST_MESSAGE_SECONDS : 0;
+    const double tcp = cost_message_seconds(job, 2);
     /* train_cost charges the workers for their bytes. */
     const tally_transfer served = {.bytes = colocated ? 0 : (t.push + t.reply) / 2};
 
     t.service = service_seconds(&t, job, tcp + cost_tcp_seconds(job, served));
-    if (t.updates > 0)
-        cost->compute = fmax(job->compute - job->update, job->compute / 4);
+    cost->service = service_seconds(&t, job, 0);
+    if (t.updates > 0) cost->compute = cost_gradient_seconds(job);
     cost->work =
         (job->work + t.servers * tcp + (colocated ? t.workers * t.service : 0)) /
         t.gradients;

@@ -14,7 +14,7 @@ static tally_status dense_cost(const cost_job *job, step_cost *cost)
 {
     const uint64_t micro_batches = job->options->accumulate;
     const double backward =
-        micro_batches ? job->compute * 2 / 3 / (double)micro_batches : 0;
+        micro_batches ? cost_gradient_seconds(job) * 2 / 3 / (double)micro_batches : 0;
     exchange_cost all, last;
 
     TALLY_TRY(cost_of_exchange(job, 1, &all));

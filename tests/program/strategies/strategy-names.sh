@@ -67,7 +67,7 @@ holds "r['workers'][0]['share'] > 0.8"
 lacks log "warning.*max_lead"
 
 # The limit is named once where it slows a run, also a long one, and not where computation takes the time.
-for link in 1gbit,50us 1gbit,500ms; do
+for link in 1gbit,500us 1gbit,500ms; do
     expect 0 "warning: --trainer.max_lead 2 " "$TALLY" train "${job[@]}" --trainer server --steps 120 --hosts 4 --link $link
 done
 on 4 "${server[@]}" --trainer.nap 0.01

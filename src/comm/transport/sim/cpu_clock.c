@@ -36,14 +36,13 @@ double sim_cpu_read_cost(void)
     return cost;
 }
 
-sim_message_cost sim_cpu_message_cost(const sim *options, int from, int to,
-                                      size_t bytes)
+sim_message_cost sim_cpu_message_cost(const sim *options, bool uses_tcp, int from,
+                                      int to, size_t bytes)
 {
-    if (options->clock != SIM_CLOCK_CPU || from == to) return (sim_message_cost){0};
-    if (options->clock == SIM_CLOCK_CPU &&
-        sim_node_of(options, (int)options->ranks - 1) == 0)
+    if (from == to || sim_node_of(options, (int)options->ranks - 1) == 0)
         return (sim_message_cost){0};
     if (sim_node_of(options, from) == sim_node_of(options, to))
         return (sim_message_cost){.copy = (double)bytes * options->beta_node};
+    if (!uses_tcp) return (sim_message_cost){0};
     return (sim_message_cost){options->tcp_message, (double)bytes * options->tcp_byte};
 }

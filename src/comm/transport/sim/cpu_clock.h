@@ -17,8 +17,7 @@ typedef struct sim_message_cost {
     double copy;  /* overlaps with the transfer */
 } sim_message_cost;
 
-/* Zero unless clock=cpu. */
-sim_message_cost sim_cpu_message_cost(const sim *options, int from, int to,
-                                      size_t bytes);
+sim_message_cost sim_cpu_message_cost(const sim *options, bool uses_tcp, int from,
+                                      int to, size_t bytes);
 
 #endif

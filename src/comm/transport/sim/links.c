@@ -92,9 +92,9 @@ int sim_site_of(const sim *options, int rank)
     return options->site ? sim_node_of(options, rank) / (int)options->site : 0;
 }
 
-/* Only the CPU clock charges for TCP. */
 static tally_protocol protocol_of(const sim *o)
 {
+    if (!isnan(o->tcp)) return o->tcp > 0 ? TALLY_PROTOCOL_TCP : TALLY_PROTOCOL_RDMA;
     if (o->clock != SIM_CLOCK_CPU) return TALLY_PROTOCOL_UNKNOWN;
     return o->tcp_byte > 0 || o->tcp_message > 0 ? TALLY_PROTOCOL_TCP
                                                  : TALLY_PROTOCOL_RDMA;
@@ -103,7 +103,8 @@ static tally_protocol protocol_of(const sim *o)
 static tally_network tiers_of(const sim *o)
 {
     const int last = (int)o->ranks - 1;
-    const double framing = o->clock == SIM_CLOCK_CPU ? 1 + o->tcp_headers : 1;
+    const double framing =
+        o->clock == SIM_CLOCK_CPU && !(o->tcp <= 0) ? 1 + o->tcp_headers : 1;
 
     return (tally_network){
         .ranks = (int)o->ranks,

@@ -42,7 +42,13 @@ const tally_option sim_options[] = {
                  "a send completes only when a receive matches it"),
     TALLY_OPTION(
         CHOICE, sim, clock, "flops", "flops|cpu",
-        "what a rank is charged: the FLOPs of its gradients (deterministic), or the CPU time that it uses"),
+        "what a rank is charged: the modeled time of its work (deterministic), or the CPU time that it uses"),
+    TALLY_OPTION(
+        REAL, sim, overheads, NULL, "[0, 1]",
+        "1: the modeled clock also charges for TCP, compression and updates; set by --link and --hosts"),
+    TALLY_OPTION(
+        REAL, sim, tcp, NULL, "[0, 1]",
+        "1: the links use TCP, 0: RDMA; if not given, the modeled clock assumes RDMA below 10 us"),
     TALLY_OPTION(REAL, sim, tcp_message, "10e-6", "[0, inf)",
                  "with clock=cpu: CPU seconds per message between nodes, at each end"),
     TALLY_OPTION(REAL, sim, tcp_byte, "3e-10", "[0, inf)",
@@ -51,7 +57,7 @@ const tally_option sim_options[] = {
                  "with clock=cpu: bytes of headers and ACKs per byte between nodes"),
     TALLY_OPTION(
         REAL, sim, memory_bandwidth, NULL, "[0, inf)",
-        "with clock=cpu: bytes per second that the threads of a node share; 200e9 if not given; 0: no limit"),
+        "bytes per second that the threads of a node share; 200e9 if not given; 0: no limit"),
     TALLY_OPTION(
         REAL, sim, eval_seconds, NULL, "[0, 1e9]",
         "seconds charged for each evaluated sample, divided by the rank's speed"),
@@ -106,6 +112,10 @@ static tally_status check_slow_node(const sim *o)
 
 tally_status sim_check_options(const sim *options)
 {
+    if (options->clock == SIM_CLOCK_CPU && options->overheads <= 0)
+        return TALLY_FAIL(
+            OPTION,
+            "comm sim: clock=cpu measures all work, so it cannot have overheads=0");
     TALLY_TRY(check_slow_node(options));
     TALLY_TRY(check_gap("", options->gap, 2e-6, options->alpha));
     return check_gap("_node", options->gap_node, 0.1e-6, options->alpha_node);

@@ -10,7 +10,8 @@
  *
  * Sends are buffered: they are done at once.  With rendezvous=true a send is done only
  * when a receive has met it and its last byte has left; that transfer starts at the
- * meeting.  Work costs what tally_spend declares; nothing is taken from the wall clock.
+ * meeting.  Work costs what tally_spend declares, and while a run trains, messages cost what
+ * cpu_clock.c models.  Nothing is taken from the wall clock.
  * A test or a wait that fails is free the first 1000 times, then costs a microsecond,
  * so that a loop of them does not stop the time.
  *
@@ -55,6 +56,7 @@ typedef struct citizen { /* what a rank has besides its clock */
     uint64_t sent;                    /* messages */
     int checks;                       /* of heartbeats, since its last message */
     double check_interval;            /* of a wait that skips its checks; else 0 */
+    sim_charges charges;
 } citizen;
 
 typedef struct world {
@@ -259,6 +261,16 @@ static tally_status disturb(tally_comm *c)
 
 /* ---- messages ---- */
 
+static sim_message_cost message_cost(const seat *s, int from, int to, size_t bytes)
+{
+    const world *w = world_of(s);
+
+    if (!uses_cpu_clock(s) && !w->citizens[s->me].charges.messages)
+        return (sim_message_cost){0};
+    return sim_cpu_message_cost(w->options, tally_network_uses_tcp(&w->links.network),
+                                from, to, bytes);
+}
+
 /* Sends the letter over the links, from now on: when it has left, and when it arrives.
  */
 static void transfer(world *w, tally_letter *send, int to, double now)
@@ -310,7 +322,7 @@ static tally_status isend(tally_comm *c, int to, int tag, const void *p, size_t 
     const seat *s = c->inner;
     world *w = world_of(s);
     int there = s->members[to];
-    const sim_message_cost cost = sim_cpu_message_cost(w->options, s->me, there, n);
+    const sim_message_cost cost = message_cost(s, s->me, there, n);
     tally_letter *send;
 
     TALLY_TRY(disturb(c));
@@ -359,7 +371,7 @@ static tally_status finish(const seat *s, tally_request *r, double waited,
     w->citizens[s->me].checks = 0;
     if (letter && r->is_receive) {
         const sim_message_cost cost =
-            sim_cpu_message_cost(w->options, letter->sender, s->me, letter->bytes);
+            message_cost(s, letter->sender, s->me, letter->bytes);
 
         charge(s, cost.fixed + fmax(0, cost.copy - waited * w->speeds[s->me]));
     }
@@ -507,6 +519,21 @@ bool sim_uses_cpu_clock(const tally_comm *c)
 bool sim_counts_flops(const tally_comm *c)
 {
     return c->ops->spend && !sim_uses_cpu_clock(c);
+}
+
+void sim_set_charges(tally_comm *c, sim_charges charges)
+{
+    const seat *s = c->inner;
+
+    if (c->ops == &tally_comm_sim) world_of(s)->citizens[s->me].charges = charges;
+}
+
+sim_charges sim_charges_of(const tally_comm *c)
+{
+    const seat *s = c->inner;
+
+    return c->ops == &tally_comm_sim ? world_of(s)->citizens[s->me].charges
+                                     : (sim_charges){0};
 }
 
 bool sim_is_seeded(const tally_comm *c)
@@ -669,16 +696,14 @@ static tally_status launch(const void *options, tally_body body, void *context)
 }
 
 const tally_comm_ops tally_comm_sim = {
-    .about =
-        {.name = "sim",
-                .brief = "simulated ranks: threads with a virtual clock and a network model",
-                .paper = "",
-                .options = sim_options,
-                .options_size = sizeof(sim),
-                .brings =
-             "provides simulated_ranks\n"
-             "if clock=cpu uses tcp_message tcp_byte tcp_headers memory_bandwidth\n"
-             "if clock=cpu ignores trainer.flops: with clock=cpu"},
+    .about = {.name = "sim",
+              .brief =
+                  "simulated ranks: threads with a virtual clock and a network model", .paper = "",
+              .options = sim_options,
+              .options_size = sizeof(sim),
+              .brings = "provides simulated_ranks\n"
+                        "if clock=cpu uses tcp_message tcp_byte tcp_headers\n"
+                        "if clock=cpu ignores trainer.flops: with clock=cpu"},
     .launch = launch,
     .isend = isend,
     .irecv = irecv,

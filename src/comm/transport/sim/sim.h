@@ -13,7 +13,7 @@ typedef struct sim {
     bool rendezvous;
     char *speeds;
     int clock;
-    double tcp_message, tcp_byte, tcp_headers, memory_bandwidth;
+    double tcp, tcp_message, tcp_byte, tcp_headers, memory_bandwidth, overheads;
     double eval_seconds, save_seconds;
     uint64_t seed, fault_rank;
     char *fault;
@@ -41,6 +41,18 @@ bool sim_uses_cpu_clock(const tally_comm *c);
 
 /* Whether ranks are simulated, and charged only what they declare with tally_spend. */
 bool sim_counts_flops(const tally_comm *c);
+
+/* What that clock charges a rank while it trains a run, besides its gradients.  Seconds at speed 1. */
+typedef struct sim_charges {
+    bool messages;  /* TCP, and the copies within a node */
+    double update;  /* of its own weights, in each step */
+    double coding;  /* of a step, or of a worker's push and its reply */
+    double service; /* of a server, for each push */
+} sim_charges;
+
+/* Other ranks ignore the call, and have none. */
+void sim_set_charges(tally_comm *c, sim_charges charges);
+sim_charges sim_charges_of(const tally_comm *c);
 
 /* Whether a seed or a fault disturbs the ranks, in the same way in every run. */
 bool sim_is_seeded(const tally_comm *c);

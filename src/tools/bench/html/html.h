@@ -62,9 +62,9 @@ size_t html_color(const html_page *p, const json_t *row);
 /* For a plot: says so if the result is simulated, or is NULL. */
 const char *html_clock_note(const html_page *p);
 
-/* What the simulator's default clock does not charge, and the remedy. */
+/* What the simulator's default clock does not know, and the remedy. */
 #define HTML_FLOPS_CLOCK_NOTE                                                          \
-    "Compression, plug-ins and updates take no time on this clock; --comm.clock cpu charges them."
+    "Compression, plug-ins and updates are modeled (free without overheads=1); --comm.clock cpu charges their CPU time."
 
 /* For a plot of times: the same, but with that note if the result's "clock" is "flops". */
 const char *html_time_note(const html_page *p);

@@ -6,7 +6,7 @@
  *     work        what each exchange computes, on one rank alone
  *
  * Every rank measures by itself and all do at once, as they will compute; the slowest
- * counts.  Nothing is measured if both the computing and the links are given. */
+ * counts.  Nothing is measured under the modeled clock, or if both the computing and the links are given. */
 
 #include "tools/bench/predict/plan.h"
 
@@ -169,11 +169,16 @@ static tally_status time_step(const planner *m, tally_run *run)
         return p->clock ? workload_add_update(&p->work, run, bench_assumed_rates(p))
                         : TALLY_OK;
     }
-    TALLY_TRY(workload_measure(run, TIMED_BATCHES * batch, &p->work));
+    const bool has_only_gradients =
+        p->job.is_modeled && !p->clock && p->methods.request->options->pipeline == 1;
+    rank_rates rates = bench_assumed_rates(p);
+
+    if (has_only_gradients) rates.memory = (double)INFINITY;
+    TALLY_TRY(workload_measure(run, TIMED_BATCHES * batch, rates, &p->work));
     p->compute = workload_step(&p->work, batch, p->batch / batch);
     if (tally_spec_provides(&tally_rule_family, run->options->rule,
                             "orthogonal_updates") &&
-        !sim_counts_flops(run->comm))
+        !has_only_gradients)
         p->orthogonalization = p->work.matrix_flops * p->work.per_flop / p->compute;
     p->compute *= 1 + p->orthogonalization;
     return TALLY_OK;
@@ -183,14 +188,17 @@ static tally_status time_step(const planner *m, tally_run *run)
 static void describe_core(const bench_given *given, const tally_config *o,
                           bench_plan *p)
 {
-    p->assumes_rates = p->is_compute_given && given->is_elsewhere;
+    p->job.is_modeled = !p->is_compute_given && sim_counts_flops(p->alone);
+    p->assumes_rates =
+        p->job.is_modeled || (p->is_compute_given && given->is_elsewhere);
     p->threads = o->threads         ? (size_t)o->threads
                  : p->assumes_rates ? 1
                                     : tally_gemm_thread_count();
     p->core = given->core;
     if (!p->assumes_rates) return;
-    const rank_rates typical = rates_of_threads(p->threads, given->max_memory);
+    rank_rates typical = rates_of_threads(p->threads, given->max_memory);
 
+    if (p->job.is_modeled) typical.products = workload_flops(&p->run);
     if (isnan(p->core.products)) p->core.products = typical.products;
     if (isnan(p->core.memory)) p->core.memory = typical.memory;
 }
@@ -218,7 +226,8 @@ static tally_status look_at(planner *m, tally_run *run)
                                    p->job.sizes.weights, &p->job.update));
     p->load = load_of(run);
     p->compute = m->given->compute;
-    if (isnan(p->compute) || isnan(p->core.products) || isnan(p->core.memory))
+    if (!p->assumes_rates &&
+        (isnan(p->compute) || isnan(p->core.products) || isnan(p->core.memory)))
         TALLY_TRY(measure_core(m));
     return time_step(m, run);
 }
@@ -261,11 +270,11 @@ tally_status bench_plan_measure(tally_comm *c, const json_t *options,
     tally_status status = tally_agree(c, look_at(&m, &p->run));
 
     if (!status) status = agree_on_least(c, p);
-    if (!status) move_to_core(&m);
+    if (!status && !p->assumes_rates) move_to_core(&m);
     if (status || given->bare) return status;
     if (!p->assumes_rates && tally_gemm_thread_count() > 1 && isnan(given->core.memory))
-        return tally_agree(
-            c, timing_of_pass(p->clock, NULL, p->job.sizes.weights, &p->job.pass));
+        return tally_agree(c, timing_of_pass(p->clock, (rank_rates){0},
+                                             p->job.sizes.weights, &p->job.pass));
     p->job.pass = rates_pass_seconds(&p->core, p->job.sizes.weights);
     return TALLY_OK;
 }

@@ -27,6 +27,7 @@ tally_status bench_plan_measure(tally_comm *c, const json_t *options,
 /* Where p->compute comes from. */
 static inline const char *bench_compute_basis(const bench_plan *p)
 {
+    if (p->job.is_modeled) return "modeled";
     return p->is_compute_given ? "given" : p->is_estimated ? "estimated" : "measured";
 }
 

@@ -252,12 +252,25 @@ static tally_status describe_measured_run(bench_request *j)
     return TALLY_OK;
 }
 
+/* The hosts of a --link have the clocks of the simulator. */
+static tally_status select_clock(const bench_request *j, tally_run *request)
+{
+    if (!j->call.network.link || !cli_network_may_simulate(request) ||
+        (request->config && tally_settings_winner(request->config, "comm")) ||
+        (j->strategies.compute_text && !cli_network_gives_key(request, "clock")))
+        return TALLY_OK;
+    return tally_run_set(request, "comm", "sim:ranks=1");
+}
+
 static tally_status read_values(void *context, const tally_run *given)
 {
     bench_request *j = context;
+    __attribute__((cleanup(tally_config_close))) tally_run request = {0};
 
     TALLY_TRY(check_compression(given));
-    TALLY_TRY(strategies_job_read(&j->strategies, &j->call, given));
+    TALLY_TRY(tally_config_copy(&request, given, NULL));
+    TALLY_TRY(select_clock(j, &request));
+    TALLY_TRY(strategies_job_read(&j->strategies, &j->call, &request));
     TALLY_TRY(describe_measured_run(j));
     TALLY_TRY(bench_request_read(j));
     if (auto_is_requested(given) && (j->stages > 1 || j->failure_model.between > 0))
@@ -307,13 +320,13 @@ tally_status bench_predict(cli_failure *failure, int count, char *const *words)
                                 .value = "X",
                                 .unaliased = true,
                                 .help =
-             "seconds of a step on one rank (measured here); with --link, nothing is timed"
-             ", and one thread encodes and updates a server unless you give --threads"                                                              },
+             "seconds of a step on one rank; with --link they are modeled from --threads,"
+             " and without it or with --comm.clock cpu they are measured on this machine"                                                           },
         {"products",        &j.product_words,          NULL,               "X",           "the same as --matmul"             },
         {"matmul",          &j.product_words,          NULL,               "X",
-                                "matmul GFLOP/s of a target rank (measured here)"                                                                   },
+                                "matmul GFLOP/s of a target rank (as --compute)"                                                                    },
         {"memory",          &j.memory_words,           NULL,               "X",
-                                "memory GB/s of a target rank (measured here)"                                                                      },
+                                "memory GB/s of a target rank (as --compute)"                                                                       },
         {"scaling",         &j.scaling,                NULL,               "weak|strong",
                                 "the batch size per rank of tally train, or a fixed global one (weak)"                                              },
         {"factors",         &j.factor_words,           NULL,               "N",
@@ -321,7 +334,7 @@ tally_status bench_predict(cli_failure *failure, int count, char *const *words)
         {"own-links",       NULL,                      &j.own_links,       NULL,
                                 "obsolete: the ranks of a node share its link, also under sim"                                                      },
         {"bare",            NULL,                      &j.strategies.bare, NULL,
-                                "as in sim: no time for encoding, decoding or TCP"                                                                  },
+                                "no time for encoding, decoding or TCP"                                                                             },
         {"failures",        &j.failure_flags.failures, NULL,               "HOURS",
                                 "mean time between failures of a process; predicts goodput"                                                         },
         {"takeover",        &j.failure_flags.takeover, NULL,               "X",

@@ -41,7 +41,7 @@ tally_network bench_network_of(const bench_cluster *c, int ranks)
         options.ranks = (uint64_t)ranks;
         options.beta *= 1 + c->headers;
         net = sim_network_of(&options);
-        net.protocol = c->protocol;
+        if (c->protocol) net.protocol = c->protocol;
         return net;
     }
     if (ranks == net.ranks && c->node == tally_ranks_per_node(&net)) return net;
@@ -60,6 +60,9 @@ double bench_load_seconds(const bench_load *l, const bench_core *core, double sh
 
 static double compute_of_share(const bench_plan *p, double share)
 {
+    if (p->job.is_modeled)
+        return p->compute * workload_step(&p->work, p->batch * share, 1) /
+               workload_step(&p->work, p->batch, 1);
     if (!(p->load.flops > 0)) return p->compute * share;
     return p->compute * bench_load_seconds(&p->load, &p->core, share) /
            bench_load_seconds(&p->load, &p->core, 1);

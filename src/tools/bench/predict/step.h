@@ -67,9 +67,9 @@ typedef struct bench_step {
 
 tally_network bench_network_of(const bench_cluster *c, int ranks);
 
-static inline const rank_rates *bench_assumed_rates(const bench_plan *p)
+static inline rank_rates bench_assumed_rates(const bench_plan *p)
 {
-    return p->assumes_rates ? &p->core : NULL;
+    return p->assumes_rates ? p->core : (rank_rates){0};
 }
 
 /* The seconds for which the busiest of so many ranks computes in a step. */

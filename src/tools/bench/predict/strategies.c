@@ -35,7 +35,9 @@ static void add_assumptions(const bench_predictor *b, strategies_table *t)
     strategies_assume(
         t, "compute: %s for %.0f samples (%s%s); pdadmm at %s%s GFLOP/s per rank",
         cli_words_seconds(p->compute, time), p->batch, bench_compute_basis(p),
-        p->is_compute_given ? "" : " here; see --compute",
+        p->is_compute_given ? ""
+        : p->job.is_modeled ? "; see --compute and --comm.clock"
+                            : " here; see --compute",
         p->is_compute_given ? "the same " : "", TALLY_DIGITS(bench_flops(p) / 1e9, 3));
     strategies_assume(
         t, "speedup: samples per second, over those of one %s with backpropagation",

@@ -16,7 +16,7 @@
 #include <math.h>
 #include <stdio.h>
 
-/* The seconds of a rank's step here.  The FLOP clock is made to charge none. */
+/* The seconds of a rank's step here.  The FLOP clock is made to charge only the update. */
 static tally_status time_step(const bench_plan *p, int ranks, double *seconds)
 {
     enum { TIMED_BATCHES = 6 };
@@ -25,10 +25,11 @@ static tally_status time_step(const bench_plan *p, int ranks, double *seconds)
                  micro_batches = fmax((double)p->run.options->accumulate, 1);
     workload w;
 
-    *seconds = 0;
-    if (sim_counts_flops(p->alone)) return TALLY_OK;
-    TALLY_TRY(workload_measure(&p->run, TIMED_BATCHES * batch, &w));
-    *seconds = workload_step(&w, batch / micro_batches, micro_batches);
+    TALLY_TRY(
+        workload_measure(&p->run, TIMED_BATCHES * batch, workload_rates(&p->run), &w));
+    *seconds = sim_counts_flops(p->alone)
+                   ? w.update
+                   : workload_step(&w, batch / micro_batches, micro_batches);
     return TALLY_OK;
 }
 
@@ -47,7 +48,7 @@ static tally_status measure_alone(tally_comm *alone, const strategies_job *j,
         .max_memory = (double)INFINITY
     };
     json_auto_t *options = strategies_job_options(j);
-    double own;
+    double own = 0;
 
     if (!options) return TALLY_FAIL(MEMORY, "no memory for the options");
     json_object_del(options, "trainer"); /* with a nap of its own */

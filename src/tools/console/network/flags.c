@@ -101,14 +101,17 @@ static bool has_cpu_clock(const tally_run *run)
     return clock && strncmp(clock, "cpu", 3) == 0;
 }
 
-/* The CPU clock charges for TCP, which a link with RDMA does not use. */
+/* The CPU clock assumes TCP at any latency. */
 static tally_status set_protocol(tally_run *run, const char *text)
 {
     static const char *const keys[] = {"tcp_message", "tcp_byte", "tcp_headers"};
     tally_network net = {0};
 
     TALLY_TRY(tally_network_parse("--link", text, &net));
-    if (tally_network_uses_tcp(&net) || !has_cpu_clock(run)) return TALLY_OK;
+    if (!has_cpu_clock(run))
+        return net.protocol ? set_key(run, "link", "tcp", tally_network_uses_tcp(&net))
+                            : TALLY_OK;
+    if (tally_network_uses_tcp(&net)) return TALLY_OK;
     for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
         if (net.protocol || !cli_network_gives_key(run, keys[i]))
             TALLY_TRY(set_key(run, "link", keys[i], 0));
@@ -178,6 +181,8 @@ tally_status cli_network_simulate(const cli_network *n, tally_run *run)
     else if (!cli_network_gives_key(run, "alpha") &&
              !cli_network_gives_key(run, "beta"))
         TALLY_TRY(set_routes(run, default_link));
+    if (!cli_network_gives_key(run, "overheads"))
+        TALLY_TRY(set_key(run, "hosts", "overheads", 1));
     if (node) TALLY_TRY(set_key(run, "ranks-per-host", "node", (double)node));
     if ((!hosts.count || n->takes_counts) && cli_network_gives_key(run, "ranks"))
         return TALLY_OK;
@@ -186,22 +191,6 @@ tally_status cli_network_simulate(const cli_network *n, tally_run *run)
 
     if (ranks > 0) return set_key(run, "ranks", "ranks", ranks);
     return node ? set_hosts(run, DEFAULT_HOSTS) : TALLY_OK;
-}
-
-tally_protocol cli_network_protocol(const cli_network *n)
-{
-    tally_network net = {0};
-
-    if (n->link && tally_network_parse("--link", n->link, &net)) tally_error_clear();
-    return net.protocol;
-}
-
-void cli_network_warn_of_clock(const cli_network *n, const tally_run *run)
-{
-    if (cli_network_protocol(n) == TALLY_PROTOCOL_TCP && !has_cpu_clock(run))
-        fputs(
-            "tally: warning: the simulator charges for TCP only with --comm sim:clock=cpu\n",
-            stderr);
 }
 
 tally_status cli_network_apply(const cli_network *n, tally_run *run)
@@ -214,9 +203,7 @@ tally_status cli_network_apply(const cli_network *n, tally_run *run)
             return TALLY_FAIL(MEMORY, "no memory for --link");
         rest.link = NULL;
     }
-    TALLY_TRY(cli_network_simulate(&rest, run));
-    cli_network_warn_of_clock(&rest, run);
-    return TALLY_OK;
+    return cli_network_simulate(&rest, run);
 }
 
 tally_status cli_network_use_cpu_clock(const cli_network *n, tally_run *run)

@@ -56,12 +56,6 @@ tally_status cli_network_simulate(const cli_network *n, tally_run *run);
 /* The same, but on real ranks --link replaces the measurement of the links, as in tally launch. */
 tally_status cli_network_apply(const cli_network *n, tally_run *run);
 
-/* The protocol that a valid --link names. */
-tally_protocol cli_network_protocol(const cli_network *n);
-
-/* After cli_network_simulate: warns if --link names TCP, but the clock does not charge for it. */
-void cli_network_warn_of_clock(const cli_network *n, const tally_run *run);
-
 /* Selects the simulator, with the CPU clock unless another is given. */
 tally_status cli_network_use_cpu_clock(const cli_network *n, tally_run *run);
 

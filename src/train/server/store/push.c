@@ -7,6 +7,7 @@
  *     release    the reply that it answers
  *     reply      to every worker that may now continue                 replies.c */
 
+#include "comm/transport/sim/sim.h"
 #include "train/server/store/serve.h"
 
 /* The ring grows once, from a single assignment.  The request counts even if the push is
@@ -73,6 +74,7 @@ static tally_status release(tally_store *s, tally_client *p)
 
 tally_status tally_store_take_push(tally_store *s, tally_client *p, uint32_t in_flight)
 {
+    tally_spend(s->job->comm, sim_charges_of(s->job->comm).service);
     TALLY_TRY(tally_store_decode_push(s, p));
     const char *fault = tally_store_find_fault(s, p);
 

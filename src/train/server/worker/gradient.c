@@ -12,6 +12,7 @@
 
 #include "comm/comm.h"
 #include "comm/monitor/trace.h"
+#include "comm/transport/sim/sim.h"
 #include "data/shards.h"
 #include "kernels/vector/arrays.h"
 #include "model/score.h"
@@ -176,6 +177,7 @@ static tally_status take_turn(worker *w, tally_score *sum)
         if (w->steps->place) TALLY_TRY(w->steps->place(l, &w->t, &at));
         TALLY_TRY(take_gradient(w, w->turn.first + k, at, false, &score));
         TALLY_TRY(w->steps->step(l, &w->t, w->slot->g));
+        TALLY_TRY(tally_worker_spend(w, sim_charges_of(job->comm).update));
         if (w->steps->own) tally_learner_prox(&w->learner, &w->t, l->w, l->place);
         TALLY_TRY(tally_worker_between_gradients(w));
         tally_score_add(sum, &score);
@@ -196,6 +198,7 @@ tally_status tally_worker_compute(worker *w, tally_score *score)
     w->reporting = 0;
     w->learner.w = w->slot->w;
     begin_gradient(w, w->turn.first);
+    TALLY_TRY(tally_worker_spend(w, sim_charges_of(c).coding));
     if (w->steps)
         TALLY_TRY(take_turn(w, score));
     else

@@ -1,0 +1,68 @@
+#!/usr/bin/env bash
+# A dry run, tally bench predict and the default simulation have one model of time.
+# shellcheck source=tests/program/lib.sh
+. "$(dirname "$0")/../lib.sh"
+
+python3 - "$TALLY" "$(dirname "$0")/../../compat/9/runs/server-lead" "$work" <<'PYTHON' || fail "the commands differ in their times"
+import functools, itertools, json, re, shutil, subprocess, sys, tempfile
+
+JOB = "--data digits --hosts 4"
+MLP = "--model mlp:hidden=256x256 --batch-size"
+STRATEGIES = {"allreduce": f"{MLP} 16 --epochs 1", "async": f"{MLP} 8 --epochs 4",
+              "vote": "--model mlp:hidden=256x256x256 --batch-size 16 --epochs 2",
+              "pdadmm": "--model mlp:hidden=64x64 --steps 80"}
+LINKS = "1gbit,50us", "25gbit,2us"
+
+
+def tally(words):
+    done = subprocess.run([sys.argv[1], *words.split()], capture_output=True, text=True, timeout=600)
+    assert done.returncode == 0, (words, done.stderr)
+    return done
+
+
+@functools.cache
+def train(flags):
+    return json.loads(tally(f"train {flags} --json --quiet").stdout)
+
+
+def seconds(flags):
+    return train(f"{JOB} --strategy vote {STRATEGIES['vote']} {flags}")["seconds"]
+
+
+wrong = []
+for strategy, link, threads in itertools.product(STRATEGIES, LINKS, (1, 8, 32)):
+    flags = f"{JOB} --strategy {strategy} {STRATEGIES[strategy]} --link {link} --threads {threads}"
+    run = train(flags)
+    dry = float(re.search(r"expected time: (\S+) s", tally(f"train {flags} --dry-run").stderr)[1])
+    row, = json.loads(tally(f"bench predict {flags} --json").stdout)["rows"]
+    ratios = dry / run["time"]["total"], row["step_ms"] * run["steps"] / 1e3 / run["seconds"]
+    print(f"dry run {ratios[0]:.2f}, prediction {ratios[1]:.2f} of the simulation: {flags}")
+    if any(abs(ratio - 1) > 0.15 for ratio in ratios):
+        wrong.append(flags)
+assert not wrong, wrong
+
+# Each part of the model counts, and the machine's cores do not.
+fast = "--link 25gbit,2us"
+assert seconds(f"{fast} --threads 8") < seconds(f"{fast} --threads 1") / 2
+assert seconds(fast) == seconds(f"{fast} --threads 1") == seconds(f"{fast},rdma") < seconds(f"{fast},tcp") / 1.1
+assert seconds("--link 1gbit,50us,rdma") < seconds("--link 1gbit,50us") / 1.05
+assert seconds(f"{fast} --comm.overheads 0") < seconds(fast) / 2
+
+# A given speed is that of the whole rank.
+given = f"{fast} --trainer.flops 1e9"
+assert 0.9 < seconds(f"{given} --threads 8") / seconds(f"{given} --threads 1") < 1
+
+# A resumed run keeps the clock with which it began.  The release that stored this one charged only for gradients.
+stored, work = sys.argv[2:]
+resumed = {}
+for name, clock in ("old", ""), ("old", "--comm.overheads 0"), ("new", ""), ("new", "--comm.overheads 0"):
+    folder = tempfile.mkdtemp(dir=work) + "/run"
+    if name == "old":
+        shutil.copytree(stored, folder)
+    else:
+        train(f"--data digits --model mlp:hidden=16 --strategy async --hosts 4 --steps 20 --output {folder}")
+    runs = [train(f"--resume {folder} --hosts 4 --steps {steps} {clock}") for steps in (40, 60)]
+    resumed.setdefault(name, []).append([(run["seconds"], run["final_model_xxh3"]) for run in runs])
+assert resumed["old"][0] == resumed["old"][1] and resumed["new"][0][1] != resumed["new"][1][1], resumed
+PYTHON
+finish
