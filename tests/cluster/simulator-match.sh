@@ -21,7 +21,7 @@ print(run["final_model_xxh3"], run["bytes_away_per_rank_per_step"],
 }
 
 compare() {
-    local job=(train --data digits --batch-size 2 --steps 4 --threads 1 --link 1gbit,50us --json "$@") real simulated
+    local job=(train --data digits --batch-size 2 --steps 4 --threads 1 --link "1gbit,50us" --json "$@") real simulated
     real=$(timeout 600 "$cluster" mpirun -n $((hosts * each)) "$TALLY" "${job[@]}" \
         </dev/null 2>"$work/err" | figures) || fail "$*: $(tail -c 400 "$work/err")"
     simulated=$("$TALLY" "${job[@]}" --quiet --hosts $hosts --ranks-per-host $each | figures)

@@ -29,7 +29,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { MIN_WINDOW = 4, TOTAL_WINDOW = 128, TASK_TAG = TALLY_TAG(TALLY_STATE, 101) };
+enum { MIN_WINDOW = 4, TOTAL_WINDOW = 128 };
 
 static const char incomplete[] = ".incomplete";
 
@@ -148,7 +148,7 @@ static tally_status take_task(const restoration *r, const copy_task *t)
 
 static tally_status assign(const restoration *r, int disk, const copy_task *t)
 {
-    return disk ? tally_send(r->d->keepers, disk, TASK_TAG, t, sizeof *t)
+    return disk ? tally_send(r->d->keepers, disk, DISK_TASK_TAG, t, sizeof *t)
                 : take_task(r, t);
 }
 
@@ -230,7 +230,7 @@ static tally_status exchange(const restoration *r,
     for (int disk = 1; r->all && disk < d->count; disk++)
         TALLY_TRY(assign(r, disk, &t));
     while (!r->all) {
-        TALLY_TRY(tally_receive(d->keepers, 0, TASK_TAG, &t, sizeof t));
+        TALLY_TRY(tally_receive(d->keepers, 0, DISK_TASK_TAG, &t, sizeof t));
         if (t.from == t.to) break;
         TALLY_TRY(take_task(r, &t));
     }

@@ -206,8 +206,9 @@ static tally_status count_neighbors(const gossip *g, const tally_network *net,
     }
     for (int r = 0; !status && r < sampled; r++)
         for (int q = r / node * node; q < (r / node + 1) * node && q < ranks; q++)
-            *local += gossip_graph_joins(&graph, (uint64_t)(r + r / node), r, q) /
-                      (double)sampled;
+            *local +=
+                gossip_graph_joins(&graph, (uint64_t)r + (uint64_t)(r / node), r, q) /
+                (double)sampled;
     gossip_graph_close(&graph);
     return status;
 }
