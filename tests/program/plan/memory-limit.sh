@@ -208,7 +208,7 @@ expect 0 "no learning rate is derived" on_login_node train "${gpt2[@]}" --dry-ru
 # A resumed run gets the time of its remaining steps, whether its model is built or not.
 seconds_left() {
     train_with "$1" --resume pair --comm sim:ranks=2 --steps "$2" --dry-run >out 2>err || fail "$(<err)"
-    sed -n 's/^expected time: \([0-9.]*\) s$/\1/p' err
+    sed -n 's/^expected time: \([0-9.]*\) s\( for the remaining steps\)\?$/\1/p' err
 }
 train_with 4000 "${wide[@]}" --comm sim:ranks=2 --batch-size 96 --trainer.nap 10 --output pair >out 2>err ||
     fail "$(<err)"
