@@ -30,8 +30,8 @@ typedef struct auto_conditions {
     bool may_drop_hosts;
     bool may_dedicate, may_colocate; /* servers on their own ranks, or on all */
     rank_rates rates;                /* from which the timings follow */
-    auto_timings timings; /* of the slowest rank */
-    const double *times;  /* of each rank of comm, relative to that; NULL: equal */
+    auto_timings timings;            /* of the slowest rank */
+    const double *times; /* of each rank of comm, relative to that; NULL: equal */
     auto_speeds speeds;
     double step_samples;   /* of each of the given steps, on any workers; or 0 */
     double samples;        /* on which one rank would train; 0: not known */
