@@ -19,6 +19,8 @@ grep -q "2-bit boundaries, 4 layer groups" "$work/out" || fail "no layer groups:
 grep -q "links: 10 Gbit/s" "$work/page.html" || fail "the page lacks the assumptions"
 grep -q "pdadmm: from .* at 4\." "$work/page.html" || fail "the page has no plot"
 
+grep -qE "^hosts .* efficiency +idle" "$work/out" || fail "the header has changed: $(<"$work/out")"
+
 # ---- every speedup is over one host with backpropagation, and the last sentence names the best ----
 tail -n 1 "$work/out" | grep -qE '^Fastest is [a-z]+: speedup [0-9.]+ on 4 hosts, if .* 20 ms \(see --compute\)' ||
     fail "no conclusion: $(<"$work/out")"

@@ -29,7 +29,7 @@ enum { WIDTH = 100, METHOD_MAX = 96, LINK_MAX = 96 };
 
 static const char *const legend[] = {
     "exchange: the time of a step in which a worker does not compute, but encodes, serves or waits",
-    "eff.: the efficiency, or the share of all ranks' time in which they compute",
+    "efficiency: the share of all ranks' time in which they compute",
     "idle: the hosts that do not train",
     "The strategies learn differently from a step: compare that with tally bench train --target."};
 
@@ -340,6 +340,7 @@ static void print_lines(FILE *to, const json_t *lines)
         }
 }
 
+/* The last cells stand left of their headers' ends, so that a row fits in WIDTH. */
 static void print_text(const json_t *result)
 {
     const json_t *rows = json_object_get(result, "rows");
@@ -348,18 +349,18 @@ static void print_text(const json_t *result)
 
     printf("The %s cost of a training step\n", html_text(result, "basis"));
     print_lines(stdout, json_object_get(result, "assumptions"));
-    printf("\nhosts  strategy   bytes/host exchange ms step ms eff. idle%s  method\n",
+    printf("\nhosts strategy bytes/host exchange ms step ms efficiency idle%s method\n",
            has_speedups ? " speedup" : "");
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
 
-        printf("%5.0f  %-10s %10s %11.1f %7.1f %4.2f %4.0f", html_number(row, "hosts"),
+        printf("%4.0f  %-10s %8s %11.1f %7.1f %7.2f %5.0f", html_number(row, "hosts"),
                html_text(row, "strategy"),
                cli_scaled(html_number(row, "bytes_per_host"), "B", bytes),
                html_number(row, "exchange_ms"), html_number(row, "step_ms"),
                html_number(row, "efficiency"), html_number(row, "idle_hosts"));
         if (has_speedups) printf(" %7.2f", html_number(row, "speedup"));
-        printf("  %s\n", html_text(row, "method"));
+        printf("%*s%s\n", has_speedups ? 1 : 3, "", html_text(row, "method"));
     }
     putchar('\n');
     print_lines(stdout, json_object_get(result, "notes"));
