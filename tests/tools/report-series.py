@@ -86,6 +86,10 @@ def check_hosts() -> None:
         assert "short" in " ".join(texts(f"hosts/final-{measure}-hosts"))
     colors = {name: path.attrib["stroke"] for name, path in lines("hosts/loss-steps").items()}
     assert "--strategy vote --hosts 8" in colors and list(colors.values()).count(colors["--hosts 1"]) == 1, colors
+    assert points("teams/speedup", "ranks") == {"vote": [2, 4], "admm": [4], "one host": [2]}
+    assert table("teams/speedup")[-1]["speedup"] == "1"
+    assert "one host, --strategy allreduce" in lines("teams/final-time-hosts")
+    assert {"--batch-size 8", "--batch-size 32"} <= set(texts("batches/speedup"))
     check_speedups("old", 6)
     assert set(lines("old/loss-steps")) == {"--hosts 1", "--hosts 2", "--hosts 8"}, lines("old/loss-steps")
 

@@ -24,6 +24,13 @@ for seed in 1 2; do
         train "hosts/${job/:/}-s$seed" --strategy "${job%:*}" --hosts "${job#*:}" --link 1gbit,50us --steps 12 --seed $seed
     done
 done
+for job in allreduce:1 vote:1 vote:2 pdadmm:2; do
+    train "teams/${job/:/}-s1" --strategy "${job%:*}" --hosts "${job#*:}" --ranks-per-host 2 --steps 12
+done
+mv teams/allreduce1-s1 teams/one-s1
+for job in 8:1 8:2 32:1 32:2; do
+    train "batches/b${job/:/-}" --batch-size "${job%:*}" --hosts "${job#*:}" --steps 12
+done
 train bits/none --hosts 2 --strategy pdadmm --steps 3 --trainer.quantize none
 train hosts/short --hosts 4 --link 1gbit,50us --strategy vote --steps 12
 sed -i '/"step":1[0-9],/d' hosts/short/metrics.jsonl
@@ -35,7 +42,7 @@ done
 train long/run --steps 1500 --log-every 1
 sed -i -E '/^\{"step":701,"name":"train\/current_loss"/s/"value":[^}]*/"value":9.0/' long/run/metrics.jsonl
 
-for runs in attacks bits hosts old long; do
+for runs in attacks bits hosts teams batches old long; do
     "$TALLY" report $runs --plots "plots/$runs" -o $runs.md 2>err || fail "$runs: $(cat err)"
 done
 python3 -B "$here/report-series.py" || fail "the series"

@@ -69,7 +69,7 @@ size_t report_typical(const report_page *p, report_set runs)
     for (report_set rest = runs; rest; rest &= rest - 1) {
         const report_run *r = &p->runs[report_first(rest)];
 
-        if (report_given_ranks(r) > 1 &&
+        if (!report_is_one_host(p, report_first(rest)) &&
             (*report_attack(r) || !json_object_get(p->varied, "attack")))
             return report_first(rest);
     }
@@ -85,10 +85,11 @@ void report_choose_styles(const report_page *p, const report_set *sets, size_t c
     unsigned colors = 0;
 
     for (size_t i = 0; i < count; i++) {
-        const report_run *r = &p->runs[report_typical(p, sets[i])];
-        const bool is_one_host = varies_hosts && report_given_ranks(r) == 1;
+        const size_t k = report_typical(p, sets[i]);
+        const bool is_one_host = varies_hosts && report_is_one_host(p, k);
 
-        styles[i] = (plot_style){is_one_host ? PLOT_ONE_HOST : report_color_of_run(r)};
+        styles[i] = (plot_style){is_one_host ? PLOT_ONE_HOST
+                                             : report_color_of_run(&p->runs[k])};
         if (!is_one_host) colors |= 1U << styles[i].color;
     }
     for (size_t i = 0, n = 0; i < count; i++) {

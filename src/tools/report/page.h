@@ -22,6 +22,9 @@ const char *report_shown(report_page *p, const char *option, const char *text);
 /* Whether a run's seconds are those of a virtual clock. */
 bool report_is_simulated(const report_run *r);
 
+/* Whether run k has one rank, or is the smallest job on one host beside jobs on several. */
+bool report_is_one_host(const report_page *p, size_t k);
+
 /* The label of an axis of time, which says if runs are simulated. */
 const char *report_time_label(report_page *p, const char *label);
 

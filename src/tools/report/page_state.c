@@ -59,6 +59,24 @@ bool report_is_simulated(const report_run *r)
     return tally_spec_provides(&tally_comm_family, comm, "simulated_ranks");
 }
 
+static bool has_one_node(const report_run *r)
+{
+    return report_given_ranks(r) == 1 ||
+           report_given_ranks(r) <= report_run_number(r, "ranks_on_node_0");
+}
+
+bool report_is_one_host(const report_page *p, size_t k)
+{
+    const int ranks = report_given_ranks(&p->runs[k]);
+    bool stands_out = ranks == 1;
+
+    for (const report_run *r = p->runs; r < p->runs + p->count; r++) {
+        if (has_one_node(r) && report_given_ranks(r) < ranks) return false;
+        stands_out |= !has_one_node(r);
+    }
+    return stands_out && has_one_node(&p->runs[k]);
+}
+
 const char *report_time_label(report_page *p, const char *label)
 {
     size_t simulated = 0;

@@ -4,7 +4,7 @@
  *     speed-up(n)   = speed(n) / speed(b)    b: the ranks of the base
  *     efficiency(n) = b speed-up(n) / n
  *
- * The base is the same model and data on one rank with an ordinary optimizer, or else the
+ * The base is the same model and data on one host with an ordinary optimizer, or else the
  * fewest ranks of the line.  Several runs of it count by their mean.  A step over all rows
  * cannot be compared with a batch, so then the speed-up is that of the whole training.
  * The first step takes many times as long as others, so a run of a few has no speed. */
@@ -26,7 +26,7 @@ enum { STEPS_LEAST = 10 };
 
 typedef struct line {
     report_set runs, base;
-    const char *name;
+    const char *name, *legend;
 } line;
 
 typedef struct scaling {
@@ -114,7 +114,7 @@ static report_set find_baseline(const scaling *s, report_set runs,
     report_set all = 0;
 
     for (size_t k = 0; k < s->page->count; k++)
-        if (report_is_baseline(&s->page->runs[k])) all |= report_only(k) & comparable;
+        if (report_is_baseline(s->page, k)) all |= report_only(k) & comparable;
     return all & runs ? all & runs : all ? all & s->page->series[report_first(all)] : 0;
 }
 
@@ -146,7 +146,7 @@ static void find_lines(scaling *s, const report_page *page)
         measure(s, k);
     for (pass by = 0; by < PASSES; by++)
         for (size_t k = 0; k < page->count; k++)
-            if (s->timed & ~s->listed & report_only(k) && s->ranks[k] > 1)
+            if (s->timed & ~s->listed & report_only(k) && !report_is_one_host(page, k))
                 add_line(s, k, by);
     for (size_t i = 0; i < s->count; i++) {
         const report_set base = s->lines[i].base;
@@ -156,21 +156,26 @@ static void find_lines(scaling *s, const report_page *page)
     }
 }
 
-/* By how their ranks agree, or by the first run where that is taken. */
+/* By how their ranks agree; where that is taken, by the options that differ, or by a run. */
 static void name_line(report_page *page, scaling *s, size_t i)
 {
     line *of = &s->lines[i];
     const size_t k = report_typical(page, of->runs);
     const char *name =
-        s->ranks[k] > 1 ? report_method(page, &page->runs[k]) : "one host";
+        report_is_one_host(page, k) ? "one host" : report_method(page, &page->runs[k]);
     const bool is_strong = s->samples[k] > 1 &&
                            with_value_of(of->runs, s->samples, k) == of->runs &&
                            with_value_of(of->runs, s->ranks, k) != of->runs;
+    const char *words =
+        page->are_related
+            ? report_words_of(page, k, is_strong ? FREE_OPTIONS " batch" : FREE_OPTIONS)
+            : "";
 
     for (size_t other = 0; other < i; other++)
         if (strncmp(s->lines[other].name, name, strlen(name)) == 0)
-            name = page->label[k];
+            name = *words && name != words ? words : page->label[k];
     of->name = report_format(page, "%s%s", name, is_strong ? " (strong)" : "");
+    of->legend = *words ? words : of->name;
 }
 
 /* The speed-up of run k in a line, or its efficiency. */
@@ -228,10 +233,6 @@ static tally_status draw(report_page *page, const scaling *s, bool efficiency)
     report_choose_styles(page, sets, s->count, styles);
     for (size_t i = 0; i < s->count; i++) {
         const line *of = &s->lines[i];
-        const char *words = page->are_related
-                                ? report_words_of(page, report_typical(page, of->runs),
-                                                  FREE_OPTIONS " batch")
-                                : "";
 
         for (size_t k = 0; k < page->count; k++) {
             y[k] = speedup_of(s, of, k, efficiency);
@@ -239,8 +240,7 @@ static tally_status draw(report_page *page, const scaling *s, bool efficiency)
             ends[0] = fmin(ends[0], s->ranks[k]);
             ends[1] = fmax(ends[1], s->ranks[k]);
         }
-        lines[i] =
-            (plot_series){of->name, *words ? words : of->name, .style = styles[i]};
+        lines[i] = (plot_series){of->name, of->legend, .style = styles[i]};
         lines[i].style.stroke = PLOT_LINE_POINTS;
         report_summarize(page, of->runs, s->ranks, s->ranks, y, &lines[i]);
     }

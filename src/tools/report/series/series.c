@@ -68,10 +68,10 @@ const char *report_words_of(report_page *p, size_t k, const char *except)
     return text;
 }
 
-bool report_is_baseline(const report_run *r)
+bool report_is_baseline(const report_page *p, size_t k)
 {
-    return report_given_ranks(r) == 1 && !*report_attack(r) &&
-           report_color_of_run(r) == PLOT_ALLREDUCE;
+    return report_is_one_host(p, k) && !*report_attack(&p->runs[k]) &&
+           report_color_of_run(&p->runs[k]) == PLOT_ALLREDUCE;
 }
 
 const char *report_omitted(report_page *p, report_set runs, const char *reason)

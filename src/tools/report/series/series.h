@@ -25,8 +25,8 @@ report_set report_runs_like(const report_page *p, size_t k, const char *except);
 /* What tells run k from the others, apart from `except`: "--hosts 15".  It may be "". */
 const char *report_words_of(report_page *p, size_t k, const char *except);
 
-/* One rank with an ordinary optimizer, which is the base of speedups. */
-bool report_is_baseline(const report_run *r);
+/* One host with an ordinary optimizer, which is the base of speedups. */
+bool report_is_baseline(const report_page *p, size_t k);
 
 /* "Omitted (REASON): a, b. ", or "" for no run. */
 const char *report_omitted(report_page *p, report_set runs, const char *reason);

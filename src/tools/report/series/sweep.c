@@ -101,7 +101,7 @@ static void find_lines(const report_page *p, sweep *s)
 
     for (size_t k = 0; k < p->count; k++) {
         lowest = fmin(lowest, s->x[k]);
-        if (isnan(s->x[k]) || (is_hosts && report_is_baseline(&p->runs[k])))
+        if (isnan(s->x[k]) || (is_hosts && report_is_baseline(p, k)))
             s->references |= report_only(k);
     }
     rest &= ~s->references;
