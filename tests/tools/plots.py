@@ -158,7 +158,9 @@ def check_final_quality() -> None:
     for metric, column, scale in ("accuracy", "percent", 100), ("loss", "loss", 1):
         assert [(row["strategy"], float(row[column])) for row in table(f"final/final-{metric}.csv")] == \
             [(row["strategy"], scale * row[f"final_{metric}"]) for row in rows], metric
-    assert {"Final test accuracy", "The mean of 2 seeds."} <= set(texts("final/final-accuracy.svg"))
+        assert [(float(row["min"]), float(row["max"])) for row in table(f"final/final-{metric}-range.csv")] == \
+            [(scale * min(row[f"{metric}_by_seed"]), scale * max(row[f"{metric}_by_seed"])) for row in rows], metric
+    assert {"Final test accuracy", "The mean and range of 2 seeds."} <= set(texts("final/final-accuracy.svg"))
     assert "clock" not in result and not any({"used_ranks", "step_samples"} & set(row) for row in rows)
 
 

@@ -216,8 +216,10 @@ static tally_status draw_quality(html_page *p, const html_field *fields,
     if (!is_mostly_known(p->rows, fields->key)) return TALLY_OK;
     chart.title = report_format(&p->report, "Final %s %s",
                                 html_text(first, "quality_split"), metric);
-    chart.note = seeds > 1 ? report_format(&p->report, "The mean of %zu seeds.", seeds)
-                           : "One seed.";
+    chart.note =
+        seeds > 1 ? report_format(&p->report, "The mean and range of %zu seeds.", seeds)
+                  : "One seed.";
+    if (seeds > 1) chart.values = fields[2].key;
     return html_bars(p, &chart);
 }
 

@@ -141,11 +141,21 @@ static void remove_negative(double *parts, size_t count)
         parts[k] = fmax(parts[k], 0) * (1 + negative / positive);
 }
 
+static void find_range(const json_t *list, double scale, double *min, double *max)
+{
+    *min = *max = (double)NAN;
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        *min = fmin(*min, scale * json_number_value(json_array_get(list, i)));
+        *max = fmax(*max, scale * json_number_value(json_array_get(list, i)));
+    }
+}
+
 tally_status html_bars(html_page *p, const html_chart *c)
 {
     const char *labels[HTML_MAX_ROWS], *sublabels[HTML_MAX_ROWS],
         *names[HTML_MAX_FIELDS];
-    double values[HTML_MAX_ROWS * HTML_MAX_FIELDS];
+    double values[HTML_MAX_ROWS * HTML_MAX_FIELDS], min[HTML_MAX_ROWS],
+        max[HTML_MAX_ROWS];
     size_t colors[HTML_MAX_ROWS];
     const plot_caption caption = {c->name, c->title,
                                   c->note ? c->note : html_clock_note(p)};
@@ -165,11 +175,16 @@ tally_status html_bars(html_page *p, const html_chart *c)
             values[bars.rows * bars.parts + k] =
                 c->scale * html_number(row, c->parts[k].key);
         remove_negative(values + bars.rows * bars.parts, bars.parts);
+        if (c->values)
+            find_range(json_object_get(row, c->values), c->scale, &min[bars.rows],
+                       &max[bars.rows]);
         if (!c->part_column) colors[bars.rows] = html_color(p, row);
         sublabels[bars.rows] = html_text(row, "used_ranks");
         labels[bars.rows++] = html_text(row, p->label.key);
     }
     bars.sublabels = sublabels;
+    bars.min = min;
+    bars.max = c->values ? max : NULL;
     if (bars.parts == 1) bars.ends = values; /* a loss may be negative */
     return report_draw_bars(&p->report, &bars);
 }

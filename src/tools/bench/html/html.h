@@ -43,7 +43,8 @@ typedef struct html_chart {
     const char *part_column; /* of the CSV; NULL: one part, in the color of each row */
     double scale;
     const html_field *parts;
-    const char *note; /* under the plot; NULL: html_clock_note */
+    const char *note;   /* under the plot; NULL: html_clock_note */
+    const char *values; /* the key of the list whose range a bar shows, or NULL */
 } html_chart;
 
 /* NAN or "" if there is none. */

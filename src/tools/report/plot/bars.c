@@ -56,7 +56,7 @@ static plot_frame frame_of(const plot_bars *b)
         label_width = fmax(label_width, plot_text_width(b->labels[row]));
         label_width = fmax(label_width, plot_text_width(sublabel_of(b, row)));
         end_width = fmax(end_width, plot_text_width(print_end(b, row, text)));
-        max = fmax(max, length_of(b, row));
+        max = fmax(max, fmax(length_of(b, row), b->max ? plot_amount(b->max[row]) : 0));
     }
     return (plot_frame){
         .x = {b->axis, .max = max > 0 ? max : 1},
@@ -91,6 +91,13 @@ static void add_row(plot_figure *to, const plot_frame *f, const plot_bars *b,
         report_add(&to->elements, "</title></rect>\n");
         x = end;
     }
+    if (b->max && plot_amount(b->max[row]) > plot_amount(b->min[row])) {
+        x = plot_pixel_x(f, plot_amount(b->max[row]));
+        report_add(
+            &to->elements,
+            "<path d=\"M%.1f,%.1fv8v-4H%.1fv-4v8\" fill=\"none\" stroke=\"var(--ink)\"/>\n",
+            plot_pixel_x(f, plot_amount(b->min[row])), y - 4, x);
+    }
     plot_add_text(to, (plot_point){x + 6, y}, "start", PLOT_WIDTH,
                   print_end(b, row, text));
 }
@@ -118,6 +125,20 @@ static void tabulate(plot_figure *to, const plot_bars *b)
     }
 }
 
+static void tabulate_ranges(plot_figure *to, const plot_bars *b)
+{
+    plot_figure ranges = {.wants_csv = true};
+
+    report_add(&ranges.csv, "%s,%s,min,max\n", b->row_column, b->value_column);
+    for (size_t row = 0; row < b->rows; row++) {
+        plot_csv_text(&ranges, b->labels[row], ',');
+        plot_csv_number(&ranges, b->value[row], ',');
+        plot_csv_number(&ranges, b->min[row], ',');
+        plot_csv_number(&ranges, b->max[row], '\n');
+    }
+    to->ranges = ranges.csv;
+}
+
 static bool is_used(const plot_bars *b, size_t part)
 {
     for (size_t row = 0; row < b->rows; row++)
@@ -139,4 +160,5 @@ void plot_draw_bars(plot_figure *f, const plot_bars *b)
         if (is_used(b, i))
             plot_add_legend(f, (plot_style){b->colors[i], 0, PLOT_BOXES}, b->names[i]);
     tabulate(f, b);
+    if (b->max) tabulate_ranges(f, b);
 }

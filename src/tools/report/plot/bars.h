@@ -16,6 +16,8 @@ typedef struct plot_bars {
     const size_t *colors;      /* of the parts; without their column, of the rows */
     const double *value;       /* value[row * parts + part]; NAN: not measured */
     const double *ends;        /* the number after each bar; NULL: its length */
+    const double *min,
+        *max; /* of bars with one part that sum up several runs; max is NULL otherwise */
     /* A second line of each label, or "", which is not in the CSV; NULL: none. */
     const char *const *sublabels;
 } plot_bars;
