@@ -59,7 +59,7 @@ double bench_rank_row(bench_predictor *b, const bench_step *s, int ranks)
     return s->samples / b->one_host;
 }
 
-/* A speedup follows the compute time.  If that is given, the larger part of a step decides. */
+/* A speedup follows the compute time, unless the steps take all samples.  If it is given, the larger part of a step decides. */
 json_t *bench_conclusion(const bench_predictor *b)
 {
     const bench_step *s = &b->best;
@@ -70,14 +70,15 @@ json_t *bench_conclusion(const bench_predictor *b)
     if (!(s->samples / b->one_host > 0)) return NULL;
     snprintf(basis, sizeof basis, "a step computes for %s (see --compute)",
              cli_words_seconds(b->plan.compute, time));
-    return json_sprintf("Fastest is %s: %sspeedup %s on %d %s%s, if %s.", s->name,
-                        s->samples > b->one_host ? "" : "no gain, ",
-                        TALLY_DIGITS(s->samples / b->one_host, 3), count,
-                        auto_host_word(nodes), tally_text_plural((uint64_t)count),
-                        !b->plan.is_compute_given || s->compute > s->step / 2 ? basis
-                        : s->work > s->step / 4
-                            ? "encoding is as fast as assumed (see --threads)"
-                            : "the links are as fast as assumed (see --link)");
+    return json_sprintf(
+        "Fastest is %s: %sspeedup %s on %d %s%s, if %s.", s->name,
+        s->samples > b->one_host ? "" : "no gain, ",
+        TALLY_DIGITS(s->samples / b->one_host, 3), count, auto_host_word(nodes),
+        tally_text_plural((uint64_t)count),
+        !s->cost.workers ? "an iteration learns as much as an epoch of backpropagation"
+        : !b->plan.is_compute_given || s->compute > s->step / 2 ? basis
+        : s->work > s->step / 4 ? "encoding is as fast as assumed (see --threads)"
+                                : "the links are as fast as assumed (see --link)");
 }
 
 static void write_row(bench_predictor *b, int ranks, const bench_step *o, double best)
