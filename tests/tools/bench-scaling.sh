@@ -46,6 +46,11 @@ for strategy in vote layerwise; do
     holds "rows[1]['link_s'] > 10 and abs(rows[1]['fixed_s']) < 0.05 * rows[1]['link_s']" \
         scaling "${data[@]}" --steps 10 --hosts 2 --strategy $strategy --comm sim:clock=cpu,tcp_message=1
 done
+# ADMM waits while it sums, and the sends of those sums count once.
+sums=(scaling --data digits --model mlp:hidden=32x32 --strategy dladmm --steps 4 --hosts 4 --comm.clock flops --quiet)
+"$TALLY" bench "${sums[@]}" --link 10gbit,25us,rdma --json >"$work/rdma" || fail "dladmm over RDMA"
+holds "abs(rows[1]['fixed_s'] / json.load(open('$work/rdma'))['rows'][1]['fixed_s'] - 1) < 0.1" \
+    "${sums[@]}" --link 10gbit,25us
 holds "near(rows[1]['imbalance_s'], 0.75 * rows[1]['ideal_s'])" "${fixed[@]}" --global-batch-size 32 --comm.speeds 1x1x1x0.5
 holds "rows[1]['speedup'] > 2 and not rows[1]['same_quality'] and r['best_hosts'] == 1" \
     "${fixed[@]}" --global-batch-size 32 --lr 1e-9 --baseline allreduce:lr=0.1

@@ -10,6 +10,7 @@
 
 #include "base/scalar.h"
 #include "comm/collective/sum.h"
+#include "comm/progress.h"
 #include "train/admm/admm.h"
 
 /* Of the exchange channel; each further gradient takes the next. */
@@ -51,41 +52,61 @@ void admm_close_team(admm *a)
     a->team = NULL;
 }
 
+/* A sum counts as waiting, so its transport calls must not be counted again. */
+typedef struct wait_start {
+    double time;
+    double *call_seconds;
+} wait_start;
+
+static wait_start begin_wait(admm *a)
+{
+    const wait_start start = {tally_now(a->comm), comm_call_seconds};
+
+    comm_call_seconds = NULL;
+    return start;
+}
+
+static tally_status end_wait(admm *a, wait_start start, tally_status status)
+{
+    a->spent.wait += tally_now(a->comm) - start.time;
+    comm_call_seconds = start.call_seconds;
+    return status;
+}
+
 tally_status admm_start_gradient_sum(admm *a, admm_layers layers, size_t i)
 {
     const admm_layer *l = layers.at[i];
 
     if (!a->team) return TALLY_OK;
-    double begin = tally_now(a->comm);
-    TALLY_TRY(tally_sum_start(&a->sums[i], l->gradient, l->in * l->out));
-    a->spent.wait += tally_now(a->comm) - begin;
-    return TALLY_OK;
+    const wait_start start = begin_wait(a);
+
+    return end_wait(a, start,
+                    tally_sum_start(&a->sums[i], l->gradient, l->in * l->out));
 }
 
 tally_status admm_wait_for_gradients(admm *a, admm_layers layers)
 {
     if (!a->team) return TALLY_OK;
-    double begin = tally_now(a->comm);
-    for (size_t i = 0; i < layers.count; i++)
-        TALLY_TRY(tally_sum_wait(&a->sums[i]));
-    a->spent.wait += tally_now(a->comm) - begin;
-    return TALLY_OK;
+    const wait_start start = begin_wait(a);
+    tally_status status = TALLY_OK;
+
+    for (size_t i = 0; !status && i < layers.count; i++)
+        status = tally_sum_wait(&a->sums[i]);
+    return end_wait(a, start, status);
 }
 
 tally_status admm_sum_values(admm *a, tally_real *v, size_t count)
 {
     if (!a->team) return TALLY_OK;
-    double begin = tally_now(a->comm);
-    TALLY_TRY(tally_sum_run(&a->sums[0], v, count));
-    a->spent.wait += tally_now(a->comm) - begin;
-    return TALLY_OK;
+    const wait_start start = begin_wait(a);
+
+    return end_wait(a, start, tally_sum_run(&a->sums[0], v, count));
 }
 
 tally_status admm_sum_team(admm *a, double *sums, size_t count)
 {
     if (!a->team) return TALLY_OK;
-    double begin = tally_now(a->comm);
-    TALLY_TRY(tally_merge_sum(&a->scalar_sums, sums, count));
-    a->spent.wait += tally_now(a->comm) - begin;
-    return TALLY_OK;
+    const wait_start start = begin_wait(a);
+
+    return end_wait(a, start, tally_merge_sum(&a->scalar_sums, sums, count));
 }
