@@ -178,19 +178,17 @@ static void account_for_workers(const tally_run *run, const toil *before, record
     r->measured = tale->pushes > 0 ? 1 : 0; /* on ranks that tell of them */
 }
 
-/* A server adds up a worker's samples in `speed`; Hogwild counts only its gradients. */
+/* A worker's `speed` holds its samples. */
 static double busiest_worker(const tally_tale *tale)
 {
-    double samples = 0, max_samples = 0, pushes = 0, max_pushes = 0;
+    double samples = 0, max_samples = 0;
 
     for (const tally_worker_tale *w = tale->worker; w < tale->worker + tale->count;
          w++) {
         samples += w->speed;
         max_samples = fmax(max_samples, w->speed);
-        pushes += (double)w->pushes;
-        max_pushes = fmax(max_pushes, (double)w->pushes);
     }
-    return samples > 0 ? max_samples / samples : max_pushes / pushes;
+    return max_samples / samples;
 }
 
 /* Unequal batch shares count as they are at the end. */

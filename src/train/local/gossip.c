@@ -186,8 +186,8 @@ static bool differs(const tally_mix *m, uint64_t step)
 
 /* ---- cost ---- */
 
-/* In the built-in graphs, all ranks after the first have the same number of neighbors. */
-/* *local: the mean number of those on a rank's own host, over the first ranks and some steps. */
+/* In the built-in graphs, all ranks after the first have the same number of neighbors.
+ * *local: the mean number of those on a rank's own host, over the first ranks and some steps. */
 static tally_status count_neighbors(const gossip *g, const tally_network *net,
                                     double *mean, double *max, double *local)
 {

@@ -14,6 +14,7 @@
 #include "base/text.h"
 #include "comm/collective/cost.h"
 #include "run/method.h"
+#include "tools/bench/fairness/tables.h"
 #include "tools/bench/html/html.h"
 #include "tools/console/json.h"
 #include "tools/console/words.h"
@@ -377,14 +378,7 @@ static void print_csv(const json_t *rows)
 
     cli_table_open(&table, CLI_CSV, columns);
     for (size_t i = 0; i < json_array_size(rows); i++)
-        for (const cli_column *c = columns; c->key; c++) {
-            const json_t *row = json_array_get(rows, i);
-
-            if (json_is_string(json_object_get(row, c->key)))
-                cli_table_text(&table, html_text(row, c->key));
-            else
-                cli_table_number(&table, html_number(row, c->key));
-        }
+        bench_write_cells(&table, json_array_get(rows, i), columns);
     cli_table_close(&table);
 }
 

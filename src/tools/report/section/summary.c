@@ -1,8 +1,10 @@
 /* summary.c — one line for each run; the numbers of one run alone in large. */
 
+#include "base/declaration.h"
 #include "base/scalar.h"
 #include "run/config/precedence.h"
 #include "run/method.h"
+#include "tools/console/table.h"
 #include "tools/console/words.h"
 #include "tools/report/page.h"
 #include "train/trainer.h"
@@ -15,14 +17,10 @@
 /* The mix by which ranks combine their weights; NULL: none, or a program's. */
 static const tally_mix_ops *mix_of(const report_run *r)
 {
-    const char *mix = report_run_option(r, "mix");
-    char name[64];
-    const tally_about *about;
+    const tally_about *mix =
+        tally_spec_member(&tally_mix_family, report_run_option(r, "mix"));
 
-    snprintf(name, sizeof name, "%.*s", (int)strcspn(mix, ":"), mix);
-    if (!*name || strcmp(name, "none") == 0) return NULL;
-    return tally_family_find(&tally_mix_family, name, &about) ? NULL
-                                                              : (const void *)about;
+    return mix && strcmp(mix->name, "none") != 0 ? (const void *)mix : NULL;
 }
 
 const char *report_method(report_page *p, const report_run *r)
@@ -81,17 +79,6 @@ static void add_fact(report_sheet *s, const char *name, double x, int digits,
     sheet_fact(s, name, value);
 }
 
-/* 36640800 -> "36.6 MB". */
-static void add_bytes(report_sheet *s, const char *name, double bytes)
-{
-    static const char *const units[] = {" B", " kB", " MB", " GB", " TB"};
-    size_t i = 0;
-
-    for (; i < 4 && bytes >= 999.5; i++)
-        bytes /= 1000;
-    add_fact(s, name, bytes, 3, units[i]);
-}
-
 /* Returns the newest value of two metrics, or NAN. */
 static double newest(const report_run *r, const char *name, const char *other)
 {
@@ -108,7 +95,8 @@ void report_write_facts(report_page *p)
     const report_run *r = &p->runs[0];
     bool tested = report_run_column(r, "test/accuracy") != NULL;
     double step = report_run_per_step(r, "train/seconds");
-    char time[CLI_QUANTITY_MOST];
+    const double bytes = report_run_per_step(r, REPORT_ALL_BYTES);
+    char time[CLI_QUANTITY_MOST], size[CLI_SCALED_MAX];
 
     sheet_facts_begin(s);
     add_fact(s, tested ? "test accuracy" : "validation accuracy",
@@ -124,8 +112,9 @@ void report_write_facts(report_page *p)
     if (isfinite(step))
         sheet_fact(s, report_is_simulated(r) ? "mean step, simulated" : "mean step",
                    cli_words_seconds(step, time));
-    add_bytes(s, "gradient bytes per step, all ranks",
-              report_run_per_step(r, REPORT_ALL_BYTES));
+    if (isfinite(bytes))
+        sheet_fact(s, "gradient bytes per step, all ranks",
+                   cli_scaled(bytes, "B", size));
     sheet_facts_end(s);
 }
 
