@@ -90,6 +90,8 @@ def check_hosts() -> None:
     assert table("teams/speedup")[-1]["speedup"] == "1"
     assert "one host, --strategy allreduce" in lines("teams/final-time-hosts")
     assert {"--batch-size 8", "--batch-size 32"} <= set(texts("batches/speedup"))
+    assert {row["link"] for row in table("links/final-time-link")} == \
+        {f"25gbit,2us{protocol}" for protocol in ("", ",tcp", ",rdma")}
     check_speedups("old", 6)
     assert set(lines("old/loss-steps")) == {"--hosts 1", "--hosts 2", "--hosts 8"}, lines("old/loss-steps")
 

@@ -31,6 +31,9 @@ mv teams/allreduce1-s1 teams/one-s1
 for job in 8:1 8:2 32:1 32:2; do
     train "batches/b${job/:/-}" --batch-size "${job%:*}" --hosts "${job#*:}" --steps 12
 done
+for protocol in "" ,tcp ,rdma; do
+    train "links/l$protocol" --hosts 2 --link "25gbit,2us$protocol" --steps 12
+done
 train bits/none --hosts 2 --strategy pdadmm --steps 3 --trainer.quantize none
 train hosts/short --hosts 4 --link 1gbit,50us --strategy vote --steps 12
 sed -i '/"step":1[0-9],/d' hosts/short/metrics.jsonl
@@ -42,7 +45,7 @@ done
 train long/run --steps 1500 --log-every 1
 sed -i -E '/^\{"step":701,"name":"train\/current_loss"/s/"value":[^}]*/"value":9.0/' long/run/metrics.jsonl
 
-for runs in attacks bits hosts teams batches old long; do
+for runs in attacks bits hosts teams batches links old long; do
     "$TALLY" report $runs --plots "plots/$runs" -o $runs.md 2>err || fail "$runs: $(cat err)"
 done
 python3 -B "$here/report-series.py" || fail "the series"

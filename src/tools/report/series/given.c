@@ -63,7 +63,9 @@ static void add_network(report_page *p, report_run *r)
     const double node = fmax(strtod(report_run_key(r, "comm.node"), NULL), 1),
                  mbit = 8e-6 / strtod(report_run_key(r, "comm.beta"), NULL),
                  us = 1e6 * strtod(report_run_key(r, "comm.alpha"), NULL);
-    const bool is_rdma = strcmp(report_run_key(r, "comm.tcp_byte"), "0") == 0;
+    const char *tcp = report_run_key(r, "comm.tcp");
+    const bool is_rdma =
+        *tcp == '0' || strcmp(report_run_key(r, "comm.tcp_byte"), "0") == 0;
 
     if (!report_is_simulated(r)) {
         add(p, r, "hosts", report_format(p, "%d", ranks),
@@ -77,7 +79,10 @@ static void add_network(report_page *p, report_run *r)
         add(p, r, "link",
             report_format(p, "%g%s,%g%s%s", mbit < 999.9 ? mbit : mbit / 1000,
                           mbit < 999.9 ? "mbit" : "gbit", us < 999.9 ? us : us / 1000,
-                          us < 999.9 ? "us" : "ms", is_rdma ? ",rdma" : ""),
+                          us < 999.9 ? "us" : "ms",
+                          is_rdma ? ",rdma"
+                          : *tcp  ? ",tcp"
+                                  : ""),
             NULL);
 }
 
@@ -121,7 +126,8 @@ static bool is_derived(const report_run *a, const report_run *b, const char *nam
 
     if (strcmp(name, "link") == 0 || strcmp(name, "ranks-per-host") == 0)
         return !json_object_get(a->given, name) || !json_object_get(b->given, name);
-    if (strcmp(name, "comm.gap") == 0 || strncmp(name, "comm.tcp", 8) == 0)
+    if (strcmp(name, "comm.gap") == 0 || strcmp(name, "comm.congestion") == 0 ||
+        strncmp(name, "comm.tcp", 8) == 0)
         return differs(a, b, "link") || differs(a, b, "comm");
     if (is_key && tally_config_field_is_of(name, "comm attack"))
         return differs(a, b, *name == 'c' ? "comm" : "attack");
