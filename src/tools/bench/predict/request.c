@@ -64,7 +64,7 @@ static tally_status read_net(bench_request *j)
     TALLY_TRY(tally_family_open(&tally_comm_family, j->net_words, &about, &options));
     bool fits = tally_provides(about, NULL, "simulated_ranks");
     if (fits) memcpy(&j->net, options, sizeof j->net);
-    const char *feature = unmodelled_feature(&j->net);
+    const char *feature = fits ? unmodelled_feature(&j->net) : NULL;
 
     tally_options_close(about, options);
     if (feature)
