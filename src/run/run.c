@@ -158,29 +158,27 @@ static tally_status open_roles(tally_run *run)
     return tally_preflight_check_ranks(run->options, run->comm);
 }
 
-/* The files that a run creates outside its folder, and a game's samples.  A dry run does not get to create them. */
+/* The files that a run creates outside its folder, and its table within it.  A dry run does not get to create them. */
 static tally_status check_outputs(const tally_run *run, bool is_dry)
 {
     const tally_config *o = run->options;
     const tally_substring record = tally_spec_value(NULL, o->trainer, "record");
     json_auto_t *d = json_pack("{s:o*}", "options", tally_config_json(o));
-    char path[TALLY_PATH_MOST] = "", samples[TALLY_PATH_MOST] = "";
+    char path[TALLY_PATH_MOST] = "";
     const char *const outputs[] = {o->trace, record.length ? path : NULL};
+    const char *table =
+        tally_config_is_default("shards", o->shards) ? NULL : "shards.csv";
 
+    if (tally_provides(&run->trainer->about, NULL, "players")) table = "samples.csv";
     if (record.length)
         TALLY_TRY(tally_path(path, "%.*s", (int)record.length, record.at));
     for (size_t i = 0; i < 2; i++) {
         TALLY_TRY(location_check_file(outputs[i], d));
         if (is_dry && outputs[i]) TALLY_TRY(tally_writable_file(outputs[i]));
     }
-    if (o->out && !run->resume &&
-        tally_provides(&run->trainer->about, run->trainer_options, "players"))
-        TALLY_TRY(tally_path(samples, "%s/samples.csv", o->out));
-    TALLY_TRY(location_check_file(samples, d));
-    if (!o->out || run->resume || tally_config_is_default("shards", o->shards))
-        return TALLY_OK;
-    TALLY_TRY(tally_path(path, "%s/shards.csv", o->out));
-    return location_check_option(path, "data", o->data);
+    if (!o->out || run->resume || !table) return TALLY_OK;
+    TALLY_TRY(tally_path(path, "%s/%s", o->out, table));
+    return location_check_file(path, d);
 }
 
 static tally_status open_before_data(tally_run *run, tally_saved_schema *earlier)
