@@ -65,7 +65,7 @@ const char *html_clock_note(const html_page *p);
 
 /* What the simulator's default clock does not know, and the remedy. */
 #define HTML_FLOPS_CLOCK_NOTE                                                          \
-    "Compression, plug-ins and updates are not timed here; --comm.clock cpu charges their CPU time."
+    "Compression, plug-ins and updates are not measured here; --comm.clock cpu charges their CPU time."
 
 /* For a plot of times: the same, but with that note if the result's "clock" is "flops". */
 const char *html_time_note(const html_page *p);
