@@ -78,10 +78,12 @@ tally_status cli_failure_on_rank(cli_failure *f, tally_comm *c, tally_status sta
         f->handled = true;
         return status;
     }
-    if (status == TALLY_ABORTED || f->handled) return status;
+    /* Virtual ranks are threads, of which only the first to fail reports. */
+    if (status == TALLY_ABORTED ||
+        __atomic_exchange_n(&f->handled, true, __ATOMIC_SEQ_CST))
+        return status;
     if (c->size > 1) snprintf(rank, sizeof rank, "rank %d: ", c->rank);
     print(f, rank);
-    f->handled = true;
     if (c->size > 1) tally_abort(c, (int)status);
     return status;
 }
