@@ -392,6 +392,7 @@ static tally_status finish(const job *j, predictor *k)
 
 static tally_status open_predictor(const job *j, predictor *k)
 {
+    TALLY_TRY(location_check_file(j->out, NULL)); /* before the input's own errors */
     TALLY_TRY(open_input(j, k));
     TALLY_TRY(location_check_file(j->out, k->model->description));
     if (j->omits_node && !k->input.last_column)
