@@ -62,10 +62,10 @@ void channel_send(channel *c, const char *format, ...)
 {
     va_list arguments;
 
-    if (!c->open) return;
     va_start(arguments, format);
     json_auto_t *message = json_vpack_ex(NULL, 0, format, arguments);
     va_end(arguments);
+    if (!c->open) return; /* only now, since packing takes over references */
     if (message) json_dump_callback(message, append, &c->unsent, JSON_COMPACT);
     end_line(c);
 }
