@@ -188,6 +188,7 @@ static tally_status open_input(const job *j, predictor *k)
     const tally_inference_origin origin = {j->run, j->like, j->model, j->data};
 
     TALLY_TRY(tally_inference_describe(&k->model, &origin));
+    TALLY_TRY(location_check_file(j->out, NULL)); /* before the input's own errors */
     const json_t *schema = k->model->schema;
     TALLY_SCOPED char *text = schema ? json_dumps(schema, JSON_COMPACT) : NULL;
     if (schema && !text) return TALLY_FAIL(MEMORY, "no memory for a schema");
@@ -392,7 +393,6 @@ static tally_status finish(const job *j, predictor *k)
 
 static tally_status open_predictor(const job *j, predictor *k)
 {
-    TALLY_TRY(location_check_file(j->out, NULL)); /* before the input's own errors */
     TALLY_TRY(open_input(j, k));
     TALLY_TRY(location_check_file(j->out, k->model->description));
     if (j->omits_node && !k->input.last_column)
