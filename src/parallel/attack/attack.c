@@ -45,8 +45,8 @@ tally_status tally_register_attack(const tally_attack_ops *ops)
 
 /* ---- who lies ---- */
 
-/* is_liar: of each rank, zeroed.  A registered attack has a list of sizes instead of a text. */
-static tally_status find_liars(const tally_attack *a, bool *is_liar)
+/* is_byzantine: of each rank, zeroed.  A registered attack has a list of sizes instead of a text. */
+static tally_status find_byzantine_ranks(const tally_attack *a, bool *is_byzantine)
 {
     const char *name = a->ops->about.name;
     char text[32 << 10], *rest = text;
@@ -67,7 +67,7 @@ static tally_status find_liars(const tally_attack *a, bool *is_liar)
             return TALLY_FAIL(
                 OPTION, "attack %s: rank %llu does not exist in a job of %d ranks",
                 name, (unsigned long long)to, a->comm->size);
-        memset(is_liar + from, true, to - from + 1);
+        memset(is_byzantine + from, true, to - from + 1);
     }
     return TALLY_OK;
 }
@@ -80,16 +80,19 @@ bool tally_attack_only_delays(const tally_attack_ops *ops)
 
 static tally_status check_ranks(tally_attack *a)
 {
-    TALLY_SCOPED bool *is_liar = tally_allocate((size_t)a->comm->size, sizeof *is_liar);
+    TALLY_SCOPED bool *is_byzantine =
+        tally_allocate((size_t)a->comm->size, sizeof *is_byzantine);
     tally_sizes *listed = a->options;
     const char *name = a->ops->about.name;
 
-    if (!is_liar) return TALLY_FAIL(MEMORY, "no memory for %d ranks", a->comm->size);
-    TALLY_TRY(find_liars(a, is_liar));
-    a->lies = is_liar[a->comm->rank];
+    if (!is_byzantine)
+        return TALLY_FAIL(MEMORY, "no memory for %d ranks", a->comm->size);
+    TALLY_TRY(find_byzantine_ranks(a, is_byzantine));
+    a->lies = is_byzantine[a->comm->rank];
     for (int r = 0; r < a->comm->size; r++) {
-        a->liars += is_liar[r];
-        if (is_liar[r] && a->ops->about.options->offset && a->liars <= TALLY_SIZES_MOST)
+        a->liars += is_byzantine[r];
+        if (is_byzantine[r] && a->ops->about.options->offset &&
+            a->liars <= TALLY_SIZES_MOST)
             listed->at[listed->count++] = (uint64_t)r;
     }
     if (a->liars == 0)

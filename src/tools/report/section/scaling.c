@@ -202,7 +202,7 @@ bool report_has_scaling(const report_page *p)
     return s.count > 0;
 }
 
-/* ---- pictures ---- */
+/* ---- plots ---- */
 
 static plot_chart chart_of(report_page *page, bool efficiency)
 {
