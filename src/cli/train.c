@@ -25,7 +25,7 @@
 #include "run/health/reproducibility.h"
 #include "run/plan/plan.h"
 #include "run/plan/request.h"
-#include "run/setup/resume/first_start.h"
+#include "run/resume/first_start.h"
 #include "run/training/team.h"
 #include "run/usage.h"
 #include "tools/console/arguments.h"

@@ -12,7 +12,7 @@
 #include "run/elastic/support.h"
 #include "run/plan/plan.h"
 #include "run/plan/request.h"
-#include "run/setup/resume/first_start.h"
+#include "run/resume/first_start.h"
 #include "train/server/consistency/consistency.h"
 
 #include <inttypes.h>

@@ -11,7 +11,7 @@
 #include "run/health/reproducibility.h"
 #include "run/plan/plan.h"
 #include "run/plan/request.h"
-#include "run/setup/resume/first_start.h"
+#include "run/resume/first_start.h"
 #include "tools/console/network/flags.h"
 #include "tools/console/plugin/flag.h"
 

@@ -4,7 +4,7 @@
 
 #include "cli/sync/fetch/fetch.h"
 #include "cli/sync/files/run_state.h"
-#include "run/setup/resume/first_start.h"
+#include "run/resume/first_start.h"
 #include "run/weights/hub.h"
 
 #include <glob.h>

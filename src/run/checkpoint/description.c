@@ -15,8 +15,8 @@
 #include "run/checkpoint/checked_json.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/model_copy.h"
-#include "run/data/stored_paths.h"
 #include "run/data/stored_source.h"
+#include "run/resume/stored_paths.h"
 
 #include <errno.h>
 #include <stdio.h>

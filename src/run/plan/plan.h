@@ -1,7 +1,7 @@
 /* plan.h — decides the options of a run: plan = f(request, facts, candidate).
  *
  *     request.c, inheritance.c   what a command asks for: settings, each with its origin
- *     resume.c                   the stored options of a run that continues
+ *     run/resume/options.c       the stored options of a run that continues
  *     facts.c                    the data, the model and the machine
  *     components.c, precision.c  what needs no facts: the mode, optimizer, schedule and precision
  *     order.c                    the order of the samples

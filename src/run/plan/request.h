@@ -28,7 +28,7 @@ bool request_gives_optimizer_or_rate(const tally_run *request);
 tally_status request_hand_over(const tally_run *request, tally_run *run,
                                bool (*wants)(const char *name));
 
-/* ---- resume.c ---- */
+/* ---- run/resume/options.c ---- */
 
 /* Remembers the flags of a new command, which its run will store. */
 tally_status request_keep_flags(tally_run *request);

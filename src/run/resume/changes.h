@@ -3,7 +3,7 @@
  *     an option defines   a change
  *     the method          keeps the weights and the step, and resets the state of that component
  *     the problem         is refused if the checkpoint does not fit; otherwise it resets the optimizer
- *     the start           is refused, since it could have no effect (health/ignored_flags.c)
+ *     the start           is refused, since it could have no effect (ignored_flags.c)
  *     nothing             takes effect
  *
  * config/traits.c has the class of each option, and the default for its keys.  A member declares the

@@ -21,9 +21,9 @@
 #include "run/internals.h"
 #include "run/metrics/metrics.h"
 #include "run/plan/plan.h"
+#include "run/resume/first_start.h"
 #include "run/resume/reset.h"
 #include "run/setup/reference.h"
-#include "run/setup/resume/first_start.h"
 #include "run/setup/setup.h"
 #include "train/observer.h"
 

@@ -8,7 +8,7 @@
 #include "cli/elastic/channel.h"
 #include "cli/elastic/history.h"
 #include "run/checkpoint/checkpoint.h"
-#include "run/setup/resume/first_start.h"
+#include "run/resume/first_start.h"
 
 #include <errno.h>
 #include <inttypes.h>

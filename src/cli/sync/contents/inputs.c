@@ -15,7 +15,7 @@
 #include "run/config/precedence.h"
 #include "run/plan/plan.h"
 #include "run/plan/request.h"
-#include "run/setup/resume/first_start.h"
+#include "run/resume/first_start.h"
 #include "run/weights/adapter_folder.h"
 #include "run/weights/hub.h"
 #include "tools/console/arguments.h"

@@ -5,7 +5,7 @@
 #include "base/allocation.h"
 #include "base/system/directory.h"
 #include "run/checkpoint/checkpoint.h"
-#include "run/data/stored_paths.h"
+#include "run/resume/stored_paths.h"
 
 #include <fnmatch.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
  * The keys do not depend on the ranks or the hosts, so they suit every layout on which the run
  * continues: levels=2 is flat where no host has several ranks or there is only one host, and back=auto
  * picks its messages when the exchange is opened.  Only Muon's owners, which hold optimizer state,
- * follow the first layout.  A resume on other ranks derives the buckets again (resume.c). */
+ * follow the first layout.  A resume on other ranks derives the buckets again (run/resume/options.c). */
 
 #include "run/plan/exchange/form.h"
 

@@ -2,7 +2,7 @@
  *
  * The initial weights and the schema of the data are decided once, when a run begins. */
 
-#include "run/health/ignored_flags.h"
+#include "run/resume/ignored_flags.h"
 
 #include "base/declaration.h"
 #include "base/option.h"

@@ -1,4 +1,4 @@
-/* resume.c — gives a continued run its stored options.
+/* options.c — gives a continued run its stored options.
  *
  * --resume, an elastic restart and recovery in place all load every stored option.  A run also
  * stores the flags that it was given, as they were typed.  What a flag of a later command does:
@@ -6,8 +6,8 @@
  *     it repeats a stored flag           nothing, so the values derived from it stay; but if a flag that
  *                                        used to override it is gone, it counts as changed
  *     it names the stored member again   sets its keys, and resets those that an earlier flag gave
- *     otherwise                          overrides the stored option, unless health/ignored_flags.c refuses that;
- *                                        run/resume/method.c has the options that are then derived again */
+ *     otherwise                          overrides the stored option, unless ignored_flags.c refuses that;
+ *                                        method.c has the options that are then derived again */
 
 #include "base/declaration.h"
 #include "base/mirror.h"
@@ -20,10 +20,10 @@
 #include "run/checkpoint/rewind/resume_point.h"
 #include "run/config/names.h"
 #include "run/config/validation.h"
-#include "run/health/ignored_flags.h"
 #include "run/plan/exchange/form.h"
 #include "run/plan/plan.h"
 #include "run/plan/request.h"
+#include "run/resume/ignored_flags.h"
 #include "run/resume/method.h"
 
 #include <inttypes.h>

@@ -1,7 +1,7 @@
 /* ignored_flags.h — refuses the flags of a resumed run that could have no effect. */
 
-#ifndef TALLY_RUN_HEALTH_IGNORED_FLAGS_H
-#define TALLY_RUN_HEALTH_IGNORED_FLAGS_H
+#ifndef TALLY_RUN_RESUME_IGNORED_FLAGS_H
+#define TALLY_RUN_RESUME_IGNORED_FLAGS_H
 
 #include "run/config/precedence.h"
 

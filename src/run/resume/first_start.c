@@ -3,7 +3,7 @@
  * A run writes its manifest before its metrics and checkpoints.  Any of these is therefore resumed,
  * or refused as damaged.  What precedes the manifest, such as the lock, is no run yet. */
 
-#include "run/setup/resume/first_start.h"
+#include "run/resume/first_start.h"
 
 #include "tally/collective.h"
 

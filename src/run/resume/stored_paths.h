@@ -1,7 +1,7 @@
 /* stored_paths.h — the paths that a run reads: seen from another directory, and protected from outputs.  Local. */
 
-#ifndef TALLY_RUN_DATA_STORED_PATHS_H
-#define TALLY_RUN_DATA_STORED_PATHS_H
+#ifndef TALLY_RUN_RESUME_STORED_PATHS_H
+#define TALLY_RUN_RESUME_STORED_PATHS_H
 
 #include "tally/status.h"
 

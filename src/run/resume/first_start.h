@@ -1,7 +1,7 @@
 /* first_start.h — whether `--output RUN --resume RUN` starts its run, because there is none yet. */
 
-#ifndef TALLY_RUN_SETUP_RESUME_FIRST_START_H
-#define TALLY_RUN_SETUP_RESUME_FIRST_START_H
+#ifndef TALLY_RUN_RESUME_FIRST_START_H
+#define TALLY_RUN_RESUME_FIRST_START_H
 
 #include "tally/run.h"
 

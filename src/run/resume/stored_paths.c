@@ -2,7 +2,7 @@
  *
  * The working directory comes first, since a project may have been copied with its data. */
 
-#include "run/data/stored_paths.h"
+#include "run/resume/stored_paths.h"
 
 #include "base/file.h"
 #include "base/mirror.h"
