@@ -2,8 +2,6 @@
  *
  * The initial weights and the schema of the data are decided once, when a run begins. */
 
-#include "run/resume/ignored_flags.h"
-
 #include "base/declaration.h"
 #include "base/option.h"
 #include "base/spec/pairs.h"
@@ -11,6 +9,7 @@
 #include "data/json.h"
 #include "run/checkpoint/description.h"
 #include "run/resume/changes.h"
+#include "run/resume/flags.h"
 
 #include <string.h>
 #include <strings.h>

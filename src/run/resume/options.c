@@ -5,7 +5,7 @@
  *
  *     it repeats a stored flag           nothing, so the values derived from it stay; but if a flag that
  *                                        used to override it is gone, it counts as changed
- *     it names the stored member again   sets its keys, and resets those that an earlier flag gave
+ *     it names the stored member again   sets its keys, and resets those that an earlier flag gave (stored_keys.c)
  *     otherwise                          overrides the stored option, unless ignored_flags.c refuses that;
  *                                        method.c has the options that are then derived again */
 
@@ -14,7 +14,6 @@
 #include "base/scalar.h"
 #include "base/spec/pairs.h"
 #include "base/strbuf.h"
-#include "base/text.h"
 #include "data/json.h"
 #include "parallel/plugin/plugins.h"
 #include "run/checkpoint/rewind/resume_point.h"
@@ -23,7 +22,7 @@
 #include "run/plan/exchange/form.h"
 #include "run/plan/plan.h"
 #include "run/plan/request.h"
-#include "run/resume/ignored_flags.h"
+#include "run/resume/flags.h"
 #include "run/resume/method.h"
 
 #include <inttypes.h>
@@ -239,114 +238,6 @@ static void keep_stored_strategy(settings *s, const json_t *description)
         }
 }
 
-/* ---- a member that is named again ---- */
-
-/* Releases up to 0.7 stored no flags.  These are the keys that their plans derived, and the table
- * does not grow.  They kept those of the first column even if a flag had given them. */
-static const struct earlier_keys {
-    const char *option, *always_kept, *derived;
-} earlier_keys[] = {
-    {"rule",        "beta beta1 beta2 epsilon decay l2 output_ratio adamw_ratio", ""                                 },
-    {"schedule",    "hold",                                                       ""                                 },
-    {"mix",         "every residual last",                                        ""                                 },
-    {"outer",       "beta",                                                       ""                                 },
-    {"codec",       "k",                                                          ""                                 },
-    {"exchange",    "back decay",                                                 ""                                 },
-    {"model",       "",                                                           "sparse hidden head"               },
-    {"trainer",     "",                                                           "computes servers first input_norm"},
-    {"consistency", "",                                                           "every momentum pushes"            },
-    {"clip",        "",                                                           "scope"                            },
-};
-
-static bool has_given(const json_t *flags, const char *option,
-                      const tally_about *member, const tally_option *key)
-{
-    char name[2 * TALLY_LABEL_MOST];
-
-    snprintf(name, sizeof name, "%s.%s", option, key->name);
-    return json_object_get(flags, name) ||
-           tally_spec_value(member, tally_json_text_at(flags, option), key->name).at;
-}
-
-/* The lines of a model are the contents of its file. */
-static bool keeps_key(const settings *s, const json_t *flags, const char *option,
-                      const tally_about *member, const tally_option *key)
-{
-    const char *mode = tally_settings_stored(s, "recipe");
-
-    if (flags && !has_given(flags, option, member, key))
-        return strcmp(key->name, "lines") != 0;
-    if (!mode || strcmp(mode, "fixed") == 0) return false;
-    for (size_t i = 0; i < sizeof earlier_keys / sizeof *earlier_keys; i++) {
-        const struct earlier_keys *e = &earlier_keys[i];
-
-        if (strcmp(e->option, option) == 0)
-            return tally_config_field_is_of(key->name, e->always_kept) ||
-                   (!flags && tally_config_field_is_of(key->name, e->derived));
-    }
-    return false;
-}
-
-/* The member of a spec; NULL if it joins several members, or names none. */
-static const tally_about *single_member(const tally_family *family, const char *spec)
-{
-    char one[TALLY_SPEC_MOST];
-
-    tally_spec_take_member(family, &spec, one);
-    return spec ? NULL : tally_spec_member(family, one);
-}
-
-/* The value that tally_config_read gave to a key that the stored trainer did not have yet, or NULL. */
-static const char *added_trainer_key(const settings *s, const char *option,
-                                     const tally_option *key)
-{
-    char name[2 * TALLY_LABEL_MOST];
-
-    if (strcmp(option, "trainer") != 0) return NULL;
-    snprintf(name, sizeof name, "trainer.%s", key->name);
-    return tally_settings_stored(s, name);
-}
-
-/* The stored keys go before those of the spec.  The keys of --data follow from its files. */
-static tally_status keep_stored_keys(settings *s, setting *x, const json_t *flags)
-{
-    const tally_family *family = tally_settings_family(x->name);
-    const char *stored = tally_settings_stored(s, x->name),
-               *own = strchr(x->value, ':');
-    const tally_about *member = family && stored ? single_member(family, stored) : NULL;
-    char spec[TALLY_SPEC_MOST], separator = ':';
-    size_t used = 0;
-
-    if (!member || member != single_member(family, x->value) ||
-        family == &tally_source_family)
-        return TALLY_OK;
-    bool fits = tally_text_append(spec, sizeof spec, &used, "%s", member->name);
-
-    for (const tally_option *key = member->options; key && key->name; key++) {
-        const char *added = added_trainer_key(s, x->name, key);
-        const tally_substring value = added ? (tally_substring){added, strlen(added)}
-                                            : tally_spec_value(NULL, stored, key->name);
-
-        if (!value.at || tally_spec_value(member, x->value, key->name).at ||
-            !(added || keeps_key(s, flags, x->name, member, key)))
-            continue;
-        const int bracket = !added && value.at[-1] == '(';
-
-        fits &= tally_text_append(spec, sizeof spec, &used, "%c%s=%.*s", separator,
-                                  key->name, (int)value.length + 2 * bracket,
-                                  value.at - bracket);
-        separator = ',';
-    }
-    if (own && own[1])
-        fits &= tally_text_append(spec, sizeof spec, &used, "%c%s", separator, own + 1);
-    if (!fits)
-        return TALLY_FAIL(OPTION, "--%s is too long with its stored keys", x->name);
-    const char *copy = tally_settings_keep(s, spec);
-
-    if (copy) x->value = copy;
-    return tally_arena_check(&s->texts, "option %s", x->name);
-}
-
 /* ---- all options ---- */
 
 static json_t *stored_flags(const json_t *description)
@@ -405,7 +296,7 @@ static tally_status load_options(tally_run *request, const char *folder,
     keep_stored_strategy(s, description);
     for (size_t i = 0; i < s->count; i++)
         if (s->at[i].origin > TALLY_FROM_MANIFEST)
-            TALLY_TRY(keep_stored_keys(s, &s->at[i], earlier));
+            TALLY_TRY(stored_keys_keep(s, &s->at[i], earlier));
     return resolve_levels(request, description, earlier);
 }
 
