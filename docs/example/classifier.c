@@ -1,5 +1,5 @@
 /* classifier.c — a program that computes the gradients of a small classifier, and lets
- * Tally update the weights by any strategy.
+ * Tally update the weights by any strategy except pdADMM and auto.
  *
  *     tally launch -n 8 ./classifier async */
 

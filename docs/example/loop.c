@@ -1,4 +1,4 @@
-/* loop.c — a program that owns its loop, and takes the exchange alone from Tally.
+/* loop.c — a program with its own optimizer, whose gradients Tally combines.
  *
  *     f(w) = mean over ranks r of 1/2 sum_i (w_i - (i + r))^2
  *

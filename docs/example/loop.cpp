@@ -1,4 +1,4 @@
-// loop.cpp — the same in C++17, with a rank's own sums beside the exchange.
+// loop.cpp — loop.c in C++17, with the program's own all-reduce beside the exchange.
 //
 //     tally launch -n 4 ./loop-cpp vote
 

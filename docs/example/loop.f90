@@ -1,4 +1,4 @@
-! loop.f90 — the same in Fortran 2008.
+! loop.f90 — loop.c in Fortran 2008.
 !
 !     tally launch -n 4 ./loop-fortran vote
 

@@ -1,8 +1,8 @@
-/* players.c — a game of your own: two neighbours pay for a fence that both look at.
+/* players.c — a custom game: two players each pay a_i toward a shared target of 3.
  *
- *     loss_i = (a_1 + a_2 - 3)^2 + a_i^2        each gives a_i; 3 would be enough
+ *     loss_i = (a_1 + a_2 - 3)^2 + a_i^2
  *
- * A game is one table; its derivatives come from the nodes.
+ * The game defines the losses as a graph, from which Tally derives the gradients.
  *
  *     ./players              or: ./players gda */
 

@@ -1,6 +1,6 @@
-/* sharpness.c — how sharply a loss bends: the largest eigenvalue of its Hessian.
+/* sharpness.c — the largest eigenvalue of a loss's Hessian, by power iteration.
  *
- *     v <- H v / |H v|,   lambda = v' H v        H of the mean loss over some rows
+ *     v <- H v / |H v|,   lambda = v' H v        H of the mean loss over some samples
  *
  * Each product with H is exact and costs about two gradients; H itself is never formed.
  *
