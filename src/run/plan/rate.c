@@ -1,4 +1,19 @@
-/* rate.c — the learning rate, the warm-up and the weight decay of a run. */
+/* rate.c — the learning rate, the warm-up and the weight decay of a run.
+ *
+ * The batch size and the steps are known.  Each rule works on the result of those above it:
+ *
+ *     few steps             short moments, a late decay, and clipping for a transformer
+ *     the base rate         the first that applies: fine-tuning, Muon, sparse features, a table, any other
+ *                           network; with its factors for the batch size and the data, and its weight decay
+ *     a long run            weight decay, beta2, clipping and augmentation
+ *     sign updates, a vote  a factor for that rate; then no momentum for some compressors under the legacy rules
+ *     the method            corrections for compression, local steps or a server (train/recipe.h)
+ *     a new head            its rate relative to the other layers
+ *     the schedule          constant for a new transformer with a very low --lr; otherwise the warm-up
+ *     momentum SGD          a limit for many input features
+ *
+ * All above the schedule need an optimizer with a derived rate.  Under the fixed defaults, a table gets
+ * its base rate just before the last rule.  plan.c stores the result, unless --lr is given. */
 
 #include "base/option.h"
 #include "kernels/vector/elementary.h"
