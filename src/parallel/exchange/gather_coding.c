@@ -272,11 +272,11 @@ static bool is_finite(const gather_bucket *p, block b)
     return true;
 }
 
-/* A compressor refuses values that are not finite as it does any malformed message. */
+/* A compressor refuses a message that it cannot have written from finite values. */
 static tally_status refuse(const gather_bucket *p, const char *what, int peer,
                            tally_status status)
 {
-    if (strstr(tally_error_sentence(), "finite")) status = TALLY_DIVERGED;
+    if (status == TALLY_FORMAT) status = TALLY_DIVERGED;
     return tally_fail(status, __FILE__, __LINE__, __func__, "%s from rank %d: %s", what,
                       tally_group_rank(peers_of(p->x), peer), tally_error_sentence());
 }

@@ -395,6 +395,8 @@ Test(gather, a_refused_message_ends_a_mean)
 
     expect_fail(tally_launch("sim:ranks=3", take_steps, &y), DIVERGED,
                 "message from rank 1: compressor qsgd: scale 0 is");
+    y.codec = "two_bit"; /* the wording of the compressor does not decide the status */
+    expect_fail(tally_launch("sim:ranks=3", take_steps, &y), DIVERGED, "has code 3");
 }
 
 static tally_status memory_is_finite(const tally_exchange *x, const double *said,
