@@ -103,6 +103,15 @@ def check_given_values() -> None:
         assert (options["rule"].split(":")[0], float(options["rate"])) == (rule, rate), (change, options)
 
 
+def check_derived_values() -> None:
+    """Gossip corrects the optimizer of all-reduce, also in a run that began without it."""
+    new = begin(f"{HOSTS} --mix gossip")["options"]
+    old = begin(HOSTS)["options"]
+    switched = train(f"{copy()} {HOSTS} --mix gossip")["options"]
+    for name in "rule", "rate":
+        assert old[name] != new[name] == switched[name], (old[name], new[name], switched[name])
+
+
 def check_messages() -> None:
     begin(f"{HOSTS} --strategy async")
     assert "--consistency" not in train(f"{copy()} {HOSTS} --strategy allreduce")["said"]
@@ -184,6 +193,7 @@ def main() -> None:
             check_continuation(first, change, f"{MPIEXEC} -n 2", f"{MPIEXEC} -n 4")
     check_step_count()
     check_given_values()
+    check_derived_values()
     check_messages()
     check_problems()
     check_best()
