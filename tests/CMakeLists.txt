@@ -214,7 +214,7 @@ tally_test(attack parallel/attack/attack.c parallel/attack/conformance.c IN doub
 
 # ---- exchange ----
 tally_test(exchange parallel/exchange/conformance.c parallel/exchange/exchange.c parallel/exchange/vote.c
-  parallel/exchange/gather.c parallel/exchange/levels.c parallel/exchange/voter.c
+  parallel/exchange/gather.c parallel/exchange/levels.c parallel/exchange/voter.c parallel/exchange/golden.c
   parallel/exchange/powersgd.c parallel/exchange/ledger.c parallel/exchange/cases.c SLOW many_ranks IN double SECONDS 10)
 if(MPI_C_FOUND)
   add_executable(mpi_exchange mpi/exchange.c parallel/exchange/cases.c)

@@ -11,6 +11,7 @@ from pathlib import Path
 import admm
 import constraints
 import estimators
+import exchanges
 import games
 import layers
 import numpy as np
@@ -22,7 +23,7 @@ GOLDEN = Path(__file__).resolve().parents[1]
 WRITE = sys.argv[1:] == ["--write"]
 TOLERANCE = 1e-8  # finite differences amplify rounding
 GENERATORS = {name: function
-              for module in (constraints, estimators, games, layers, optimizers, others, slow_links)
+              for module in (constraints, estimators, exchanges, games, layers, optimizers, others, slow_links)
               for name, function in module.GENERATORS.items()}
 
 

@@ -1,10 +1,11 @@
-"""DiLoCo, Streaming DiLoCo, SparseLoCo and its compressor, Distributed Lion, and Muon with AdamW.
+"""DiLoCo, Streaming DiLoCo, SparseLoCo and its compressor, Distributed Lion, the default vote, and Muon with AdamW.
 
 Rank r of 3 minimizes sum_i a_ri / 2 (w_i - b_ri)^2 over 192 weights, from 0.
 """
 
 import math
 
+import exchanges
 import numpy as np
 import torch
 
@@ -109,6 +110,15 @@ def distributed_lion(case):
     return {"x": x}
 
 
+def signum_with_feedback(case):
+    hyper, x, m = case["hyper"], np.zeros(LENGTH), 0
+    vote = exchanges.Vote(np.ones(RANKS), hyper["feedback"])
+    for _ in range(hyper["steps"]):
+        m = hyper["beta"] * m + (1 - hyper["beta"]) * CURVATURE * (x - CENTER)
+        x = x - hyper["lr"] * vote(m)
+    return {"x": x}
+
+
 def newton_schulz(u):
     x = u / u.norm()
     for _ in range(5):
@@ -140,4 +150,4 @@ def muon_with_adamw(case):
 
 
 GENERATORS = {function.__name__: function for function in
-              (chunk_topk, diloco, streaming_diloco, sparseloco, distributed_lion, muon_with_adamw)}
+              (chunk_topk, diloco, streaming_diloco, sparseloco, distributed_lion, signum_with_feedback, muon_with_adamw)}

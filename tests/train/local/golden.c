@@ -107,3 +107,8 @@ Test(slow_links, distributed_lion)
     check("distributed_lion.a",
           "strategy=vote rule.beta=0.5 rule.beta2=0.9 rule.decay=0.1");
 }
+
+Test(slow_links, default_vote)
+{
+    check("signum_with_feedback.a", "strategy=vote");
+}
