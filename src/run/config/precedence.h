@@ -41,7 +41,7 @@ typedef struct settings {
     /* For each option, a message if its implied default was dropped in a conflict, or NULL. */
     const char *dropped[TALLY_CHOICES_MOST];
     request_kind request;
-    const char *flags; /* of the run's commands, as JSON (run/resume); or NULL */
+    const char *flags;    /* of the run's commands, as JSON (run/resume); or NULL */
     const char *commands; /* the hashes of those commands; or NULL */
     plan_mode mode;
     plan_warnings warnings;
