@@ -13,7 +13,7 @@ typedef struct plot_axis {
     const char *column; /* of the CSV */
     plot_unit unit;
     bool is_logarithmic;
-    bool may_be_logarithmic; /* if its values are positive, and differ thirtyfold */
+    bool may_be_logarithmic; /* if its values are positive, and differ tenfold */
     bool includes_zero;      /* unless it is logarithmic */
     double min, max;         /* both 0: those of the data */
     size_t category_count;   /* the values 0, 1, ... have names */

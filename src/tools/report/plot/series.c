@@ -69,7 +69,7 @@ static void fit_axis(plot_axis *a, range r, double padding)
         a->max = (double)a->category_count - 0.5;
     }
     if (a->min < a->max) return;
-    a->is_logarithmic |= a->may_be_logarithmic && r.min > 0 && r.max > 30 * r.min;
+    a->is_logarithmic |= a->may_be_logarithmic && r.min > 0 && r.max > 10 * r.min;
     if (a->is_logarithmic) {
         const double factor = fmax(pow(r.max / r.min, padding), 1.05);
 
@@ -78,6 +78,8 @@ static void fit_axis(plot_axis *a, range r, double padding)
         return;
     }
     if (a->includes_zero) widen(&r, 0);
+    if (a->unit == PLOT_SHARE) /* at least half the error, so that noise stays small */
+        widen(&r, fmax(r.max - fmin(plot_amount(1 - r.max) / 2, 0.05), 0));
     const double size = fmax(fabs(r.min), fabs(r.max));
     const double room = r.max - r.min > 1e-5 * size ? padding * (r.max - r.min)
                         : size > 0                  ? 0.05 * size
