@@ -86,7 +86,8 @@ def check_hosts() -> None:
         assert "short" in " ".join(texts(f"hosts/final-{measure}-hosts"))
     colors = {name: path.attrib["stroke"] for name, path in lines("hosts/loss-steps").items()}
     assert "--strategy vote --hosts 8" in colors and list(colors.values()).count(colors["--hosts 1"]) == 1, colors
-    assert points("teams/speedup", "ranks") == {"vote": [2, 4], "admm": [4], "one host": [2]}
+    assert points("teams/speedup", "ranks") == \
+        {"--strategy vote": [2, 4], "--strategy pdadmm": [4], "one host, --strategy allreduce": [2]}
     assert table("teams/speedup")[-1]["speedup"] == "1"
     assert "one host, --strategy allreduce" in lines("teams/final-time-hosts")
     assert {"--batch-size 8", "--batch-size 32"} <= set(texts("batches/speedup"))
@@ -94,6 +95,44 @@ def check_hosts() -> None:
         {f"25gbit,2us{protocol}" for protocol in ("", ",tcp", ",rdma")}
     check_speedups("old", 6)
     assert set(lines("old/loss-steps")) == {"--hosts 1", "--hosts 2", "--hosts 8"}, lines("old/loss-steps")
+
+
+def check_lines(folder: str, wanted: dict[str, list[float]]) -> None:
+    """Every plot against hosts has these series, each in one color."""
+    colors = {name: path.attrib["stroke"] for name, path in lines(f"{folder}/speedup").items() if name in wanted}
+    for plot, column in ("speedup", "ranks"), ("final-time-hosts", "hosts"), ("final-accuracy-hosts", "hosts"):
+        found = points(f"{folder}/{plot}", column)
+        assert {name: x for name, x in found.items() if not name.startswith("one host")} == wanted, (plot, found)
+        assert all(lines(f"{folder}/{plot}")[name].attrib["stroke"] == colors[name]
+                   for name in wanted if len(wanted[name]) > 1), plot
+
+
+def check_grid() -> None:
+    jitter = "--attack straggler:ranks=all,factor=10,chance=0.1"
+    methods: dict[str, list[float]] = {"--compression qsgd": [2, 4], "--strategy async": [2, 4]}
+    check_lines("jitter", {"allreduce, straggler": [1, 2, 4], **methods})
+    assert jitter in " ".join(texts("jitter/final-time-hosts"))
+    check_lines("grid", {"allreduce": [1, 2, 4], jitter: [1, 2, 4], **methods,
+                         **{f"{name} {jitter}": hosts for name, hosts in methods.items()}})
+    assert {row["runs"] for row in table("grid/final-time-hosts")} == {"1"}
+
+    def speed(run: str) -> float:
+        manifest = json.loads(pathlib.Path("grid", run, "manifest.json").read_text(encoding="utf-8"))
+        return float(manifest["options"]["batch"]) * int(manifest["ranks"]) / curve(f"grid/{run}", "train/seconds")[12]
+
+    speedups = points("grid/speedup", "speedup")
+    assert math.isclose(speedups["--compression qsgd"][1], speed("bits4") / speed("plain1"))
+    assert math.isclose(speedups[f"--compression qsgd {jitter}"][1], speed("bits4j") / speed("plain1j"))
+
+
+def check_options() -> None:
+    check_lines("nets", {"--link 1gbit,50us": [1, 2, 4], "--link 25gbit,2us": [1, 2, 4]})
+    assert {row["runs"] for row in table("nets/final-time-hosts")} == {"1"}
+    check_lines("cells", {"allreduce": [1, 2, 4], "--lr 0.01": [2, 4], "--lr 0.03": [8], "--compression topk": [2, 8],
+                          "--optimizer adamw": [4], "(all ranks)": [4]})
+    assert [row["series"] for row in table("cells/final-time-hosts") if row["runs"] != "1"] == ["'--lr 0.01"]
+    plot = next(pathlib.Path("plots/keys").glob("final-time-*.csv")).stem
+    assert {row["runs"] for row in table(f"keys/{plot}")} == {"1"}
 
 
 def check_spike() -> None:
@@ -104,4 +143,6 @@ def check_spike() -> None:
 check_attacks()
 check_bits()
 check_hosts()
+check_grid()
+check_options()
 check_spike()

@@ -34,6 +34,36 @@ done
 for protocol in "" ,tcp ,rdma; do
     train "links/l$protocol" --hosts 2 --link "25gbit,2us$protocol" --steps 12
 done
+jitter=straggler:ranks=all,factor=10,chance=0.1
+for hosts in 1 2 4; do
+    for attack in "" $jitter; do
+        train "grid/plain$hosts${attack:+j}" --hosts $hosts --steps 12 ${attack:+--attack $attack}
+        [ $hosts = 1 ] && continue
+        train "grid/bits$hosts${attack:+j}" --hosts $hosts --steps 12 --compression qsgd ${attack:+--attack $attack}
+        train "grid/async$hosts${attack:+j}" --hosts $hosts --steps 12 ${attack:+--attack $attack} --strategy async
+    done
+    for link in 1gbit,50us 25gbit,2us; do
+        train "nets/$link-$hosts" --hosts $hosts --steps 12 --link $link
+    done
+done
+mkdir jitter
+cp -r grid/*j jitter
+# Cells are missing, and options are spelled in several ways.
+echo "lr = 0.01" >rate.ini
+train cells/one --steps 12 --hosts 1
+train cells/a --steps 12 --hosts 2
+train cells/b --steps 12 --hosts 4
+train cells/c --steps 12 --hosts 2 --lr 0.01
+train cells/d rate.ini --steps 12 --hosts 4
+train cells/e --steps 12 --hosts 4 --rate 1e-2 --seed 2
+train cells/f --steps 12 --hosts 8 --lr 0.03
+train cells/g --steps 12 --hosts 2 --compression topk
+train cells/h --steps 12 --hosts 8 --codec topk
+train cells/i --steps 12 --hosts 4 --optimizer adamw
+train cells/j --steps 12 --hosts 4 --ranks 4
+train keys/a --steps 12 --optimizer sgd
+train keys/b --steps 12 --optimizer adam
+train keys/c --steps 12 --optimizer adam --optimizer.beta1 0.5
 train bits/none --hosts 2 --strategy pdadmm --steps 3 --trainer.quantize none
 train hosts/short --hosts 4 --link 1gbit,50us --strategy vote --steps 12
 sed -i '/"step":1[0-9],/d' hosts/short/metrics.jsonl
@@ -45,7 +75,7 @@ done
 train long/run --steps 1500 --log-every 1
 sed -i -E '/^\{"step":701,"name":"train\/current_loss"/s/"value":[^}]*/"value":9.0/' long/run/metrics.jsonl
 
-for runs in attacks bits hosts teams batches links old long; do
+for runs in attacks bits hosts teams batches links old long grid jitter nets cells keys; do
     "$TALLY" report $runs --plots "plots/$runs" -o $runs.md 2>err || fail "$runs: $(cat err)"
 done
 python3 -B "$here/report-series.py" || fail "the series"

@@ -42,6 +42,8 @@ tally_status report_draw_chart(report_page *p, const plot_chart *chart)
 {
     plot_figure f = {.wants_csv = p->files.path != NULL};
 
+    if (p->shared_attack && *p->shared_attack)
+        report_add(&f.remarks, " With %s.", p->shared_attack);
     plot_draw_chart(&f, chart);
     return report_add_figure(p, &f);
 }

@@ -29,6 +29,27 @@ static inline size_t report_first(report_set runs)
     return (size_t)__builtin_ctzll(runs);
 }
 
+/* Runs that are drawn as one series. */
+typedef struct report_line {
+    report_set runs, base; /* base: of its speedup */
+    size_t typical;        /* the run that gives it its name and color */
+    const char *name;
+    plot_style style;
+} report_line;
+
+/* The series of every plot against an option. */
+typedef struct report_sweep {
+    const char *option;
+    bool is_numeric;
+    double x[REPORT_RUNS_MOST]; /* of each run; NAN: it does not have the option */
+    const char *categories[REPORT_RUNS_MOST];
+    size_t category_count;
+    /* After the lines come the references: one host, and runs without the option. */
+    report_line lines[2 * REPORT_RUNS_MOST];
+    size_t line_count, count;
+    size_t score; /* 0: no line has two points */
+} report_sweep;
+
 #define REPORT_TRAFFIC "gradient bytes sent by all ranks"
 #define REPORT_TRAFFIC_NOTE                                                            \
     "Bytes are those of the training steps, without control messages, evaluation, checkpoints and setup."
@@ -46,15 +67,17 @@ typedef struct report_page {
     /* annotations.h: texts of each run for its plots, or NULL. */
     const char *used_ranks[REPORT_RUNS_MOST], *samples[REPORT_RUNS_MOST];
     /* series/series.c: the runs of a series share their legend and style. */
-    json_t *varied;   /* its keys are the given options in which runs differ */
-    bool are_related; /* those are few enough for a legend */
+    json_t *varied;            /* its keys are the given options in which runs differ */
+    bool are_related;          /* those are few enough for a legend */
+    const char *shared_attack; /* the flag, if all runs have it; notes name it */
     report_set series[REPORT_RUNS_MOST]; /* of each run; 0: it is alone */
     const char *series_name[REPORT_RUNS_MOST], *legend[REPORT_RUNS_MOST];
     plot_style style[REPORT_RUNS_MOST];
-    plot_files files;     /* plots are kept for it if it has a path */
-    int pictures;         /* so far */
-    size_t left_out;      /* folders that cannot be read */
-    tally_strbuf reasons; /* why, each a clause */
+    report_sweep by_ranks; /* the lines of speedups */
+    plot_files files;      /* plots are kept for it if it has a path */
+    int pictures;          /* so far */
+    size_t left_out;       /* folders that cannot be read */
+    tally_strbuf reasons;  /* why, each a clause */
 } report_page;
 
 static inline report_set report_all(const report_page *p)

@@ -64,28 +64,16 @@ size_t report_color_of_run(const report_run *r)
                            report_run_option(r, "codec"));
 }
 
-size_t report_typical(const report_page *p, report_set runs)
-{
-    for (report_set rest = runs; rest; rest &= rest - 1) {
-        const report_run *r = &p->runs[report_first(rest)];
-
-        if (!report_is_one_host(p, report_first(rest)) &&
-            (*report_attack(r) || !json_object_get(p->varied, "attack")))
-            return report_first(rest);
-    }
-    return report_first(runs);
-}
-
-void report_choose_styles(const report_page *p, const report_set *sets, size_t count,
-                          plot_style *styles)
+void report_choose_styles(const report_page *p, report_line *lines, size_t count)
 {
     const bool varies_hosts = json_object_get(p->varied, "hosts") != NULL;
     static const size_t variants[] = {5, 1, 6, 4,
                                       0, 2, 3}; /* the most distinct first */
+    plot_style styles[2 * REPORT_RUNS_MOST];
     unsigned colors = 0;
 
     for (size_t i = 0; i < count; i++) {
-        const size_t k = report_typical(p, sets[i]);
+        const size_t k = lines[i].typical;
         const bool is_one_host = varies_hosts && report_is_one_host(p, k);
 
         styles[i] = (plot_style){is_one_host ? PLOT_ONE_HOST
@@ -96,5 +84,6 @@ void report_choose_styles(const report_page *p, const report_set *sets, size_t c
         if (colors == 1U << styles[i].color && n++)
             styles[i].color = PLOT_PART + variants[(n - 2) % 7];
         report_choose_marker(styles, i);
+        lines[i].style = styles[i];
     }
 }

@@ -28,12 +28,9 @@ bool report_is_one_host(const report_page *p, size_t k);
 /* The label of an axis of time, which says if runs are simulated. */
 const char *report_time_label(report_page *p, const char *label);
 
-/* colours.c: the color of a run's strategy; a run that stands for several, which is not their run on one
- * host or without an attack; a style for each set of runs. */
+/* colours.c: the color of a run's strategy; sets the style of each line. */
 size_t report_color_of_run(const report_run *r);
-size_t report_typical(const report_page *p, report_set runs);
-void report_choose_styles(const report_page *p, const report_set *sets, size_t count,
-                          plot_style *styles);
+void report_choose_styles(const report_page *p, report_line *lines, size_t count);
 
 /* An option under the name that the command line shows: "--batch-size". */
 const char *report_flag(report_page *p, const char *name);

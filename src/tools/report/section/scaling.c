@@ -4,8 +4,8 @@
  *     speed-up(n)   = speed(n) / speed(b)    b: the ranks of the base
  *     efficiency(n) = b speed-up(n) / n
  *
- * The base is the same model and data on one host with an ordinary optimizer, or else the
- * fewest ranks of the line.  Several runs of it count by their mean.  A step over all rows
+ * The lines are those of the plots against hosts.  The base is the same model, data and attack on one host
+ * with an ordinary optimizer, or else the fewest ranks.  Several runs of it count by their mean.  A step over all rows
  * cannot be compared with a batch, so then the speed-up is that of the whole training.
  * The first step takes many times as long as others, so a run of a few has no speed. */
 
@@ -19,22 +19,17 @@
 
 enum { STEPS_LEAST = 10 };
 
-/* What does not change how long a step takes may differ within a line. */
+/* What does not change how long a step takes may differ between a line and its base. */
 #define FREE_OPTIONS                                                                            \
     "hosts ranks ranks-per-host rate rate_scaling rate_reference schedule epochs steps warmup " \
     "validate patience validate_every census replica_every resync start"
-
-typedef struct line {
-    report_set runs, base;
-    const char *name, *legend;
-} line;
 
 typedef struct scaling {
     const report_page *page;
     /* Of each run; its speed is in samples a second, or NAN. */
     double ranks[REPORT_RUNS_MOST], samples[REPORT_RUNS_MOST], speed[REPORT_RUNS_MOST];
     report_set timed, listed; /* the runs that have a speed, and those in a line */
-    line lines[REPORT_RUNS_MOST];
+    report_line lines[2 * REPORT_RUNS_MOST];
     size_t count;
 } scaling;
 
@@ -75,9 +70,9 @@ static report_set comparable_to(const scaling *s, size_t k)
     for (size_t i = 0; i < s->page->count; i++) {
         const report_run *b = &s->page->runs[i];
         bool agrees =
-            report_given_agrees(a, b, "comm") &&
-            report_given_agrees(a, b, "comm.clock") &&
-            report_given_agrees(a, b, "threads") &&
+            report_given_agrees(a, b, "comm", false) &&
+            report_given_agrees(a, b, "comm.clock", false) &&
+            report_given_agrees(a, b, "threads", false) &&
             strcmp(report_run_option(a, "data"), report_run_option(b, "data")) == 0;
 
         for (size_t f = 0; f < sizeof facts / sizeof *facts; f++)
@@ -86,15 +81,6 @@ static report_set comparable_to(const scaling *s, size_t k)
                                  json_object_get(b->manifest, facts[f]));
         if (!agrees) runs &= ~report_only(i);
     }
-    return runs;
-}
-
-/* Those of the runs whose value equals that of run k. */
-static report_set with_value_of(report_set runs, const double *values, size_t k)
-{
-    for (report_set rest = runs; rest; rest &= rest - 1)
-        if (fabs(values[report_first(rest)] - values[k]) > 0.5)
-            runs &= ~report_only(report_first(rest));
     return runs;
 }
 
@@ -107,79 +93,74 @@ static size_t with_fewest_ranks(const scaling *s, report_set runs)
     return best;
 }
 
-/* The line's own baseline, or else the first series that is one; 0 if there is none. */
-static report_set find_baseline(const scaling *s, report_set runs,
-                                report_set comparable)
+/* The base of a line that begins with run k.  One host comes first, then the same attack, an ordinary
+ * optimizer, the fewest ranks, and the most similar options. */
+static report_set find_base(const scaling *s, size_t k)
 {
-    report_set all = 0;
-
-    for (size_t k = 0; k < s->page->count; k++)
-        if (report_is_baseline(s->page, k)) all |= report_only(k) & comparable;
-    return all & runs ? all & runs : all ? all & s->page->series[report_first(all)] : 0;
-}
-
-/* The same given batch size comes first, then the same samples per step (strong scaling), and then runs
- * that only have a baseline to compare with. */
-typedef enum pass { SAME_BATCH, SAME_SAMPLES, BASELINE_ONLY, PASSES } pass;
-
-static void add_line(scaling *s, size_t k, pass by)
-{
+    const report_page *p = s->page;
     const report_set comparable = comparable_to(s, k);
-    report_set runs = comparable & report_runs_like(s->page, k,
-                                                    by == SAME_SAMPLES ? FREE_OPTIONS
-                                                        " batch accumulate"
-                                                                       : FREE_OPTIONS);
+    double lowest = (double)INFINITY;
+    size_t best = k;
 
-    if (by == SAME_SAMPLES) runs = with_value_of(runs, s->samples, k);
-    const report_set fewest = with_value_of(runs, s->ranks, with_fewest_ranks(s, runs)),
-                     baseline = find_baseline(s, runs, comparable);
+    for (report_set rest = comparable; rest; rest &= rest - 1) {
+        const size_t i = report_first(rest);
+        const bool has_other_attack =
+            strcmp(report_attack(&p->runs[i]), report_attack(&p->runs[k])) != 0;
+        const bool is_baseline = report_is_baseline(p, i) &&
+                                 !(has_other_attack && *report_attack(&p->runs[i]));
+        const bool is_strong = fabs(s->samples[i] - s->samples[k]) < 0.5;
+        const double cost = 1e15 * !report_is_one_host(p, i) + 1e14 * has_other_attack +
+                            1e13 * !is_baseline + 1e3 * s->ranks[i] +
+                            (double)report_count_differences(p, i, k, "", true);
 
-    if (runs == fewest && !(by == BASELINE_ONLY && baseline)) return;
-    s->lines[s->count++] = (line){runs, baseline ? baseline : fewest};
-    s->listed |= runs;
+        if (cost < lowest &&
+            (is_baseline ||
+             !report_count_differences(
+                 p, i, k, is_strong ? FREE_OPTIONS " batch accumulate" : FREE_OPTIONS,
+                 false))) {
+            lowest = cost;
+            best = i;
+        }
+    }
+    return p->series[best] & comparable;
 }
 
+static bool exceeds_base(const scaling *s, const report_line *of)
+{
+    const size_t base = report_first(of->base);
+
+    for (report_set rest = of->runs; rest; rest &= rest - 1)
+        if (s->ranks[report_first(rest)] > s->ranks[base]) return true;
+    return report_is_one_host(s->page, base) &&
+           !report_is_one_host(s->page, of->typical);
+}
+
+/* A line is shown if it has more ranks or hosts than its base, or if it is the base of another. */
 static void find_lines(scaling *s, const report_page *page)
 {
+    const report_sweep *all = &page->by_ranks;
+    report_set bases = 0;
+
     *s = (scaling){.page = page};
     for (size_t k = 0; k < page->count; k++)
         measure(s, k);
-    for (pass by = 0; by < PASSES; by++)
-        for (size_t k = 0; k < page->count; k++)
-            if (s->timed & ~s->listed & report_only(k) && !report_is_one_host(page, k))
-                add_line(s, k, by);
-    for (size_t i = 0; i < s->count; i++) {
-        const report_set base = s->lines[i].base;
+    for (size_t i = 0; i < 2 * all->count; i++) {
+        report_line of = all->lines[i % all->count];
 
-        if (base & ~s->listed) s->lines[s->count++] = (line){base, base};
-        s->listed |= base;
+        of.runs &= comparable_to(s, of.typical);
+        if (!of.runs) continue;
+        of.base = find_base(s, with_fewest_ranks(s, of.runs));
+        if (i < all->count ? !exceeds_base(s, &of) : !(of.runs & bases & ~s->listed))
+            continue;
+        s->lines[s->count++] = of;
+        s->listed |= of.runs;
+        bases |= of.base;
     }
 }
 
-/* By how their ranks agree; where that is taken, by the options that differ, or by a run. */
-static void name_line(report_page *page, scaling *s, size_t i)
-{
-    line *of = &s->lines[i];
-    const size_t k = report_typical(page, of->runs);
-    const char *name =
-        report_is_one_host(page, k) ? "one host" : report_method(page, &page->runs[k]);
-    const bool is_strong = s->samples[k] > 1 &&
-                           with_value_of(of->runs, s->samples, k) == of->runs &&
-                           with_value_of(of->runs, s->ranks, k) != of->runs;
-    const char *words =
-        page->are_related
-            ? report_words_of(page, k, is_strong ? FREE_OPTIONS " batch" : FREE_OPTIONS)
-            : "";
-
-    for (size_t other = 0; other < i; other++)
-        if (strncmp(s->lines[other].name, name, strlen(name)) == 0)
-            name = *words && name != words ? words : page->label[k];
-    of->name = report_format(page, "%s%s", name, is_strong ? " (strong)" : "");
-    of->legend = *words ? words : of->name;
-}
-
 /* The speed-up of run k in a line, or its efficiency. */
-static double speedup_of(const scaling *s, const line *of, size_t k, bool efficiency)
+static double speedup_of(const scaling *s, const report_line *of, size_t k,
+                         bool efficiency)
 {
     const report_run *runs = s->page->runs;
     const size_t first = report_first(of->base);
@@ -204,18 +185,28 @@ bool report_has_scaling(const report_page *p)
 
 /* ---- plots ---- */
 
-static plot_chart chart_of(report_page *page, bool efficiency)
+static plot_chart chart_of(report_page *page, const scaling *s, bool efficiency)
 {
-    const char *name = efficiency ? "efficiency" : "speedup";
+    const char *name = efficiency ? "efficiency" : "speedup", *unit = "hosts";
     plot_chart c = {.name_column = "series"};
+    plot_series ranks = {0};
 
+    for (size_t k = 0; k < page->count; k++)
+        if (strcmp(report_run_key(&page->runs[k], "comm.node"), "1") != 0)
+            unit = "ranks";
+    report_summarize(page, s->listed, s->ranks, s->ranks, s->ranks, &ranks);
     c.caption.name = name;
-    c.caption.title = efficiency ? "Efficiency against ranks" : "Speedup against ranks";
-    c.caption.note = report_format(
-        page, "Throughput relative to one host, or else to the fewest ranks, by %s.",
-        report_time_label(page, "training time"));
-    c.x = (plot_axis){"ranks", "ranks", PLOT_COUNT, .is_logarithmic = true};
-    c.y = (plot_axis){name, name, efficiency ? PLOT_SHARE : PLOT_NUMBER,
+    c.caption.title = report_format(page, "%s against %s",
+                                    efficiency ? "Efficiency" : "Speedup", unit);
+    c.caption.note = "Throughput relative to one host, or else to the fewest ranks.";
+    c.x = (plot_axis){unit,
+                      "ranks",
+                      PLOT_COUNT,
+                      .is_logarithmic = true,
+                      .tick_count = ranks.count,
+                      .ticks = ranks.x};
+    c.y = (plot_axis){report_time_label(page, name), name,
+                      efficiency ? PLOT_SHARE : PLOT_NUMBER,
                       .is_logarithmic = !efficiency, .includes_zero = true};
     return c;
 }
@@ -223,16 +214,11 @@ static plot_chart chart_of(report_page *page, bool efficiency)
 static tally_status draw(report_page *page, const scaling *s, bool efficiency)
 {
     double y[REPORT_RUNS_MOST], ends[2] = {(double)INFINITY, 0};
-    plot_series lines[REPORT_RUNS_MOST + 1];
-    plot_style styles[REPORT_RUNS_MOST];
-    report_set sets[REPORT_RUNS_MOST];
-    plot_chart c = chart_of(page, efficiency);
+    plot_series lines[2 * REPORT_RUNS_MOST + 1];
+    plot_chart c = chart_of(page, s, efficiency);
 
-    for (size_t i = 0; i < s->count; i++)
-        sets[i] = s->lines[i].runs;
-    report_choose_styles(page, sets, s->count, styles);
     for (size_t i = 0; i < s->count; i++) {
-        const line *of = &s->lines[i];
+        const report_line *of = &s->lines[i];
 
         for (size_t k = 0; k < page->count; k++) {
             y[k] = speedup_of(s, of, k, efficiency);
@@ -240,7 +226,7 @@ static tally_status draw(report_page *page, const scaling *s, bool efficiency)
             ends[0] = fmin(ends[0], s->ranks[k]);
             ends[1] = fmax(ends[1], s->ranks[k]);
         }
-        lines[i] = (plot_series){of->name, of->legend, .style = styles[i]};
+        lines[i] = (plot_series){of->name, of->name, .style = of->style};
         lines[i].style.stroke = PLOT_LINE_POINTS;
         report_summarize(page, of->runs, s->ranks, s->ranks, y, &lines[i]);
     }
@@ -264,7 +250,8 @@ static tally_status draw_both(report_page *p, const scaling *s)
 
 /* ---- the table ---- */
 
-static void write_run(report_sheet *to, const scaling *s, const line *of, size_t k)
+static void write_run(report_sheet *to, const scaling *s, const report_line *of,
+                      size_t k)
 {
     const report_run *r = &s->page->runs[k];
     const double on_node_0 = report_run_number(r, "ranks_on_node_0");
@@ -288,7 +275,7 @@ static void write_table(report_page *p, const scaling *s)
 
     sheet_table_begin(&p->sheet, false, "Throughput by number of ranks",
                       sizeof heads / sizeof *heads, heads);
-    for (const line *of = s->lines; of < s->lines + s->count; of++)
+    for (const report_line *of = s->lines; of < s->lines + s->count; of++)
         for (report_set rest = of->runs; rest;) {
             const size_t k = with_fewest_ranks(s, rest);
 
@@ -303,15 +290,12 @@ tally_status report_write_scaling(report_page *p)
     scaling s;
 
     find_lines(&s, p);
-    for (size_t i = 0; i < s.count; i++)
-        name_line(p, &s, i);
     sheet_say(
         &p->sheet,
         "Speedup is throughput relative to the run on one host with an ordinary "
         "optimizer, or else to the fewest ranks. Between a full-batch method and "
         "that run, it is the ratio of the training times. Efficiency is speedup "
-        "divided by the ideal speedup, the dashed line. Strong marks a fixed global "
-        "batch size. %s%s",
+        "divided by the ideal speedup, the dashed line. %s%s",
         report_omitted(p, report_all(p) & ~s.timed,
                        report_format(p, "fewer than %d timed steps", STEPS_LEAST)),
         report_omitted(p, s.timed & ~s.listed, "no comparable run on other ranks"));

@@ -48,11 +48,24 @@ static json_t *split(report_page *p, json_t *options)
     return keys;
 }
 
+/* The same text for "1e-2" and "0.01", and for a member and its alias. */
+static const char *normalize(report_page *p, const char *name, const char *value)
+{
+    const tally_family *family = tally_settings_family(name);
+    const tally_about *member = family ? tally_family_lookup(family, value) : NULL;
+    char *end;
+    const double x = strtod(value, &end);
+
+    if (member) return member->name;
+    return *end || end == value || strchr(value, 'x') ? value
+                                                      : report_format(p, "%.15g", x);
+}
+
 /* words: NULL for "--name value". */
 static void add(report_page *p, report_run *r, const char *name, const char *value,
                 const char *words)
 {
-    set(p, r->given, name, value);
+    set(p, r->given, name, normalize(p, name, value));
     set(p, r->words, name,
         words ? words : report_format(p, "%s %s", report_flag(p, name), value));
 }
@@ -67,6 +80,8 @@ static void add_network(report_page *p, report_run *r)
     const bool is_rdma =
         *tcp == '0' || strcmp(report_run_key(r, "comm.tcp_byte"), "0") == 0;
 
+    if (strtod(tally_json_text_at(r->given, "ranks"), NULL) >= ranks)
+        add(p, r, "ranks", "all", "(all ranks)");
     if (!report_is_simulated(r)) {
         add(p, r, "hosts", report_format(p, "%d", ranks),
             report_format(p, "-n %d", ranks));
@@ -75,15 +90,14 @@ static void add_network(report_page *p, report_run *r)
     }
     add(p, r, "hosts", report_format(p, "%g", ranks / node), NULL);
     add(p, r, "ranks-per-host", report_format(p, "%g", node), node > 1 ? NULL : "");
-    if (ranks > 1)
-        add(p, r, "link",
-            report_format(p, "%g%s,%g%s%s", mbit < 999.9 ? mbit : mbit / 1000,
-                          mbit < 999.9 ? "mbit" : "gbit", us < 999.9 ? us : us / 1000,
-                          us < 999.9 ? "us" : "ms",
-                          is_rdma ? ",rdma"
-                          : *tcp  ? ",tcp"
-                                  : ""),
-            NULL);
+    add(p, r, "link",
+        report_format(p, "%g%s,%g%s%s", mbit < 999.9 ? mbit : mbit / 1000,
+                      mbit < 999.9 ? "mbit" : "gbit", us < 999.9 ? us : us / 1000,
+                      us < 999.9 ? "us" : "ms",
+                      is_rdma ? ",rdma"
+                      : *tcp  ? ",tcp"
+                              : ""),
+        NULL);
 }
 
 void report_read_given(report_page *p, report_run *r)
@@ -119,34 +133,37 @@ static bool differs(const report_run *a, const report_run *b, const char *name)
                   tally_json_text_at(b->given, name)) != 0;
 }
 
-/* Whether a difference in this name follows from another one. */
+/* Whether a difference in this name follows from another one.  One rank uses no link. */
 static bool is_derived(const report_run *a, const report_run *b, const char *name)
 {
-    const bool is_key = strchr(name, '.') != NULL;
-
-    if (strcmp(name, "link") == 0 || strcmp(name, "ranks-per-host") == 0)
-        return !json_object_get(a->given, name) || !json_object_get(b->given, name);
+    if (strcmp(name, "link") == 0 &&
+        (report_given_ranks(a) == 1) != (report_given_ranks(b) == 1))
+        return true;
     if (strcmp(name, "comm.gap") == 0 || strcmp(name, "comm.congestion") == 0 ||
         strncmp(name, "comm.tcp", 8) == 0)
-        return differs(a, b, "link") || differs(a, b, "comm");
-    if (is_key && tally_config_field_is_of(name, "comm attack"))
-        return differs(a, b, *name == 'c' ? "comm" : "attack");
-    return !(json_object_get(a->manifest, "flags") &&
-             json_object_get(b->manifest, "flags")) &&
-           differs(a, b, "hosts") &&
-           tally_config_field_is_of(name, is_key
-                                              ? "rule schedule exchange"
-                                              : "rate batch accumulate bucket warmup");
+        return differs(a, b, "link");
+    if (strncmp(name, "comm.", 5) == 0 ||
+        tally_config_field_is_of(name, "link ranks-per-host"))
+        return differs(a, b, "comm");
+    return strncmp(name, "attack.", 7) == 0 && differs(a, b, "attack");
 }
 
-bool report_given_agrees(const report_run *a, const report_run *b, const char *name)
+bool report_given_agrees(const report_run *a, const report_run *b, const char *name,
+                         bool counts_derived)
 {
     char option[TALLY_LABEL_MOST];
 
-    if (!differs(a, b, name) || is_derived(a, b, name)) return true;
-    /* One of them may not use the option, or have typed its default. */
+    if (counts_derived || !differs(a, b, name)) return !differs(a, b, name);
+    if (is_derived(a, b, name)) return true;
+    if (json_object_get(a->manifest, "flags") && json_object_get(b->manifest, "flags"))
+        return false;
+    /* Without flags, a value may be a default, or have been derived from the ranks. */
+    if (differs(a, b, "hosts") &&
+        tally_config_field_is_of(name, strchr(name, '.')
+                                           ? "rule schedule exchange"
+                                           : "rate batch accumulate bucket warmup"))
+        return true;
     snprintf(option, sizeof option, "%.*s", (int)strcspn(name, "."), name);
-    return *report_run_option(a, option) && *report_run_option(b, option) &&
-           (!*report_run_used(a, option) || !*report_run_used(b, option) ||
-            strcmp(report_run_used(a, option), report_run_used(b, option)) == 0);
+    return *report_run_option(a, option) &&
+           strcmp(report_run_option(a, option), report_run_option(b, option)) == 0;
 }

@@ -17,7 +17,8 @@ static bool is_varied(const report_page *p, const char *name)
 {
     for (size_t a = 0; a < p->count; a++)
         for (size_t b = 0; b < a; b++)
-            if (!report_given_agrees(&p->runs[a], &p->runs[b], name)) return true;
+            if (!report_given_agrees(&p->runs[a], &p->runs[b], name, false))
+                return true;
     return false;
 }
 
@@ -26,22 +27,39 @@ static bool is_excepted(const char *name, const char *except)
     return strcmp(name, except) == 0 || tally_config_field_is_of(name, except);
 }
 
-report_set report_runs_like(const report_page *p, size_t k, const char *except)
+size_t report_count_differences(const report_page *p, size_t i, size_t k,
+                                const char *except, bool counts_derived)
 {
-    report_set like = report_all(p);
+    const report_run *a = &p->runs[i], *b = &p->runs[k];
     const char *name;
     json_t *value;
+    size_t count = 0;
 
+    if (strcmp(except, "attack.ranks") == 0 &&
+        !(*report_attack(a) && *report_attack(b)))
+        except = "attack"; /* a run without an attack has no attackers */
     json_object_foreach(p->varied, name, value)
     {
-        /* A run without an attack has no attackers. */
-        const bool has_no_attackers =
-            strcmp(except, "attack.ranks") == 0 && strcmp(name, "attack") == 0;
+        count += !is_excepted(name, except) &&
+                 !report_given_agrees(a, b, name, counts_derived);
+    }
+    return count;
+}
 
-        for (size_t i = 0; i < p->count && !is_excepted(name, except); i++)
-            if (!report_given_agrees(&p->runs[k], &p->runs[i], name) &&
-                !(has_no_attackers && !*report_attack(&p->runs[i])))
-                like &= ~report_only(i);
+/* Agreement is not transitive: a run on one rank agrees with those on any link.  So a run must agree with
+ * all that have been chosen, and those with exactly the options of run k come first. */
+report_set report_runs_like(const report_page *p, size_t k, const char *except)
+{
+    report_set like = report_only(k);
+
+    for (size_t n = 0; n < 2 * p->count; n++) {
+        const size_t i = n % p->count;
+        report_set rest = like;
+
+        while (rest &&
+               !report_count_differences(p, i, report_first(rest), except, n == i))
+            rest &= rest - 1;
+        if (!rest) like |= report_only(i);
     }
     return like;
 }
@@ -55,7 +73,8 @@ const char *report_words_of(report_page *p, size_t k, const char *except)
     json_object_foreach(r->words, name, value)
     {
         const char *words = json_string_value(value);
-        const bool is_attack = strcmp(name, "attack") == 0 && *report_attack(r);
+        const bool is_attack =
+            strcmp(name, "attack") == 0 && *report_attack(r) && !*p->shared_attack;
 
         if (!(is_attack || json_object_get(p->varied, name)) || !*words ||
             is_excepted(name, except) || strcmp(words, last) == 0)
@@ -70,7 +89,7 @@ const char *report_words_of(report_page *p, size_t k, const char *except)
 
 bool report_is_baseline(const report_page *p, size_t k)
 {
-    return report_is_one_host(p, k) && !*report_attack(&p->runs[k]) &&
+    return report_is_one_host(p, k) &&
            report_color_of_run(&p->runs[k]) == PLOT_ALLREDUCE;
 }
 
@@ -102,15 +121,21 @@ static const char *name_series(report_page *p, size_t k)
 
 void report_find_series(report_page *p)
 {
-    report_set rest = report_all(p), series[REPORT_RUNS_MOST];
-    plot_style styles[REPORT_RUNS_MOST];
+    report_set rest = report_all(p);
+    report_line series[REPORT_RUNS_MOST];
     size_t count = 0;
     const char *name;
     json_t *value;
 
     p->varied = json_object();
-    for (size_t k = 0; k < p->count; k++)
+    for (size_t k = 0; k < p->count; k++) {
         report_read_given(p, &p->runs[k]);
+        const char *attack = *report_attack(&p->runs[k])
+                                 ? tally_json_text_at(p->runs[k].words, "attack")
+                                 : "";
+
+        p->shared_attack = !k || strcmp(attack, p->shared_attack) == 0 ? attack : "";
+    }
     for (size_t k = 0; k < p->count; k++)
         json_object_foreach(p->runs[k].given, name, value)
         {
@@ -119,16 +144,18 @@ void report_find_series(report_page *p)
                     json_object_set_nocheck(p->varied, name, value) != 0;
         }
     p->are_related = json_object_size(p->varied) <= MAX_LEGEND_OPTIONS;
-    for (; rest; rest &= ~series[count++])
-        series[count] = rest & report_runs_like(p, report_first(rest), "");
-    report_choose_styles(p, series, count, styles);
-    for (size_t i = 0; i < count; i++)
-        for (rest = series[i]; rest; rest &= rest - 1) {
-            const size_t k = report_first(rest), first = report_first(series[i]);
+    for (; rest; rest &= ~series[count++].runs)
+        series[count] =
+            (report_line){rest & report_runs_like(p, report_first(rest), ""),
+                          .typical = report_first(rest)};
+    report_choose_styles(p, series, count);
+    for (const report_line *s = series; s < series + count; s++)
+        for (rest = s->runs; rest; rest &= rest - 1) {
+            const size_t k = report_first(rest);
 
-            p->series[k] = series[i];
-            p->style[k] = styles[i];
-            p->series_name[k] = name_series(p, first);
-            p->legend[k] = report_with_used_ranks(p, first, p->series_name[k]);
+            p->series[k] = s->runs;
+            p->style[k] = s->style;
+            p->series_name[k] = name_series(p, s->typical);
+            p->legend[k] = report_with_used_ranks(p, s->typical, p->series_name[k]);
         }
 }

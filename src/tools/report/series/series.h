@@ -11,16 +11,22 @@
  * "ranks-per-host" and "link". */
 void report_read_given(report_page *p, report_run *r);
 
-/* Whether the user has given the same for this name to both runs. */
-bool report_given_agrees(const report_run *a, const report_run *b, const char *name);
+/* Whether two runs have the same value for this name.  A difference that follows from another option counts
+ * only if counts_derived is set. */
+bool report_given_agrees(const report_run *a, const report_run *b, const char *name,
+                         bool counts_derived);
 
 /* ---- series.c ---- */
 
 /* Sets p->varied, and the series, legend and style of each run. */
 void report_find_series(report_page *p);
 
-/* The runs that differ from run k only in the seed and in `except`: a key, or a list of options. */
+/* The runs that differ from run k only in the seed and in `except`. */
 report_set report_runs_like(const report_page *p, size_t k, const char *except);
+
+/* The options in which two runs disagree, apart from `except`: a key, or a list of options. */
+size_t report_count_differences(const report_page *p, size_t i, size_t k,
+                                const char *except, bool counts_derived);
 
 /* What tells run k from the others, apart from `except`: "--hosts 15".  It may be "". */
 const char *report_words_of(report_page *p, size_t k, const char *except);
@@ -32,6 +38,8 @@ bool report_is_baseline(const report_page *p, size_t k);
 const char *report_omitted(report_page *p, report_set runs, const char *reason);
 
 /* ---- sweep.c ---- */
+
+report_sweep report_sweep_of(report_page *p, const char *option);
 
 /* Sets the points of s: for each value of by[run] among the runs, the means of x[run] and y[run], and
  * the range of the latter.  A run whose `by` or y is NAN is skipped. */

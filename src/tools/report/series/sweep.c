@@ -4,23 +4,13 @@
  * number, and then the one with the fewest lines. */
 
 #include "data/json.h"
+#include "run/config/names.h"
 #include "tools/report/page.h"
 #include "tools/report/series/series.h"
 
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
-
-typedef struct sweep {
-    const char *option;
-    bool is_numeric;
-    double x[REPORT_RUNS_MOST]; /* of each run; NAN: it does not have the option */
-    const char *categories[REPORT_RUNS_MOST];
-    size_t category_count, line_count;
-    report_set lines[REPORT_RUNS_MOST + 1];
-    report_set references; /* runs that are drawn as horizontal lines */
-    size_t score;          /* 0: no line has two points */
-} sweep;
 
 void report_summarize(report_page *p, report_set runs, const double *by,
                       const double *x, const double *y, plot_series *s)
@@ -76,15 +66,25 @@ static bool read_number(const report_run *r, const char *name, double *x)
     return true;
 }
 
-static double category_of(sweep *s, const report_run *r)
+/* The label has the option's value as typed, and those of its keys that were typed separately. */
+static double category_of(report_page *p, report_sweep *s, const report_run *r)
 {
-    const char *words = strchr(tally_json_text_at(r->words, s->option), ' '),
+    const char *words = tally_json_text_at(r->words, s->option), *name,
                *given = tally_json_text_at(r->given, s->option),
-               *label = words && !strchr(s->option, '.') ? words + 1
-                        : *given                         ? given
-                                                         : "default";
+               *label = *words == '-' && !strchr(s->option, '.')
+                            ? strchr(words, ' ') + 1
+                        : *given ? given
+                                 : "default";
+    json_t *value;
     size_t i = 0;
 
+    json_object_foreach(r->words, name, value)
+    {
+        if (tally_config_field_is_of(name, s->option) &&
+            json_object_get(p->varied, name) &&
+            strcmp(json_string_value(value), words) != 0)
+            label = report_format(p, "%s %s", label, json_string_value(value));
+    }
     while (i < s->category_count && strcmp(s->categories[i], label) != 0)
         i++;
     if (i == s->category_count) s->categories[s->category_count++] = label;
@@ -93,43 +93,60 @@ static double category_of(sweep *s, const report_run *r)
 
 /* A run with the lowest value, such as one host or no attacker, may belong to several lines, so the
  * others begin theirs first. */
-static void find_lines(const report_page *p, sweep *s)
+static void find_lines(const report_page *p, report_sweep *s)
 {
     const bool is_hosts = strcmp(s->option, "hosts") == 0;
-    report_set rest = report_all(p);
+    report_set references = 0, taken = 0;
     double lowest = (double)INFINITY;
 
     for (size_t k = 0; k < p->count; k++) {
         lowest = fmin(lowest, s->x[k]);
         if (isnan(s->x[k]) || (is_hosts && report_is_baseline(p, k)))
-            s->references |= report_only(k);
+            references |= report_only(k);
     }
-    rest &= ~s->references;
     for (size_t i = 0; i < 2 * p->count; i++) {
         const size_t k = i % p->count;
 
-        if (!(rest & report_only(k)) || (i == k && s->x[k] <= lowest)) continue;
-        const report_set line =
-            report_runs_like(p, k, is_hosts ? "hosts ranks" : s->option);
+        if ((taken | references) >> k & 1 || (i == k && s->x[k] <= lowest)) continue;
+        const report_set line = report_runs_like(p, k, s->option);
 
         for (size_t other = 0; other < p->count; other++)
             s->score += line >> other & 1 && fabs(s->x[other] - s->x[k]) > 0;
-        s->lines[s->line_count++] = line;
-        rest &= ~line;
+        s->lines[s->count++] = (report_line){line, .typical = k};
+        taken |= line;
     }
+    s->line_count = s->count;
+    for (size_t k = 0; k < p->count; k++)
+        if (references >> k & 1 && report_first(p->series[k]) == k)
+            s->lines[s->count++] = (report_line){p->series[k], .typical = k};
     if (s->score)
         s->score = REPORT_RUNS_MOST * (1U + s->is_numeric + is_hosts) - s->line_count;
 }
 
-static sweep sweep_of(const report_page *p, const char *option)
+static const char *name_line(report_page *p, const report_sweep *s, size_t i)
 {
-    sweep s = {option, .is_numeric = true};
+    const size_t k = s->lines[i].typical;
+    const char *words = p->are_related ? report_words_of(p, k, s->option) : p->label[k];
+
+    if (i >= s->line_count && !isnan(s->x[k]))
+        return report_format(p, "one host%s%s", *words ? ", " : "", words);
+    if (*words) return words;
+    if (i >= s->line_count) return report_format(p, "no %s", report_flag(p, s->option));
+    return s->is_numeric ? report_method(p, &p->runs[k]) : "all runs";
+}
+
+report_sweep report_sweep_of(report_page *p, const char *option)
+{
+    report_sweep s = {option, .is_numeric = true};
 
     for (size_t k = 0; k < p->count; k++)
         s.is_numeric &= read_number(&p->runs[k], option, &s.x[k]);
     for (size_t k = 0; k < p->count && !s.is_numeric; k++)
-        s.x[k] = category_of(&s, &p->runs[k]);
+        s.x[k] = category_of(p, &s, &p->runs[k]);
     find_lines(p, &s);
+    report_choose_styles(p, s.lines, s.count);
+    for (size_t i = 0; i < s.count; i++)
+        s.lines[i].name = name_line(p, &s, i);
     return s;
 }
 
@@ -177,7 +194,7 @@ static measure quality_of(const report_page *p)
                                   .may_be_logarithmic = i >= 2});
 }
 
-static measure option_of(report_page *p, const sweep *s)
+static measure option_of(report_page *p, const report_sweep *s)
 {
     const bool is_hosts = strcmp(s->option, "hosts") == 0;
     const char *flag = report_flag(p, s->option);
@@ -197,46 +214,32 @@ static measure option_of(report_page *p, const sweep *s)
     return m;
 }
 
-static tally_status draw(report_page *p, const sweep *s, const measure *x,
+static tally_status draw(report_page *p, const report_sweep *s, const measure *x,
                          const measure *y)
 {
-    report_set sets[2 * REPORT_RUNS_MOST];
-    plot_style styles[2 * REPORT_RUNS_MOST];
     plot_series series[2 * REPORT_RUNS_MOST];
     const double zeros[REPORT_RUNS_MOST] = {0};
     plot_chart c = {.name_column = "series",
                     x->axis,
                     y->axis,
-                    s->line_count,
+                    s->count,
                     series,
                     .has_range_columns = true};
     report_set idle = 0;
 
-    memcpy(sets, s->lines, c.count * sizeof *sets);
-    for (size_t k = 0; k < p->count; k++) {
-        if (s->references >> k & 1 && report_first(p->series[k]) == k)
-            sets[c.count++] = p->series[k];
+    for (size_t k = 0; k < p->count; k++)
         if (*p->used_ranks[k]) idle |= report_only(k);
-    }
-    report_choose_styles(p, sets, c.count, styles);
     for (size_t i = 0; i < c.count; i++) {
+        const report_line *line = &s->lines[i];
         const bool is_line = i < s->line_count;
-        const size_t k = report_typical(p, sets[i]);
-        const char *words = report_words_of(p, k, s->option);
-        const char *name =
-            !is_line && !isnan(s->x[k])
-                ? report_format(p, "one host%s%s", *words ? ", " : "", words)
-            : *words  ? words
-            : is_line ? (s->is_numeric ? report_method(p, &p->runs[k]) : "all runs")
-                      : report_format(p, "no %s", report_flag(p, s->option));
 
-        series[i] = (plot_series){name, name, .style = styles[i]};
+        series[i] = (plot_series){line->name, line->name, .style = line->style};
         series[i].is_level = !is_line && x->axis.ticks;
         series[i].style.stroke = series[i].is_level         ? PLOT_DASHED
                                  : is_line && s->is_numeric ? PLOT_LINE_POINTS
                                                             : PLOT_POINTS;
         if (series[i].is_level) series[i].style.marker = 0;
-        report_summarize(p, sets[i], is_line ? s->x : zeros, x->value, y->value,
+        report_summarize(p, line->runs, is_line ? s->x : zeros, x->value, y->value,
                          &series[i]);
     }
     c.caption.name = report_format(p, "final %s %s", y->name, x->name);
@@ -255,14 +258,14 @@ static tally_status draw(report_page *p, const sweep *s, const measure *x,
 
 tally_status report_draw_sweep(report_page *p)
 {
-    sweep best = {0};
+    report_sweep best = {0};
     const char *name;
     json_t *value;
 
     if (!p->are_related) return TALLY_OK;
     json_object_foreach(p->varied, name, value)
     {
-        const sweep s = sweep_of(p, name);
+        const report_sweep s = report_sweep_of(p, name);
 
         if (s.score > best.score) best = s;
     }
