@@ -1,6 +1,7 @@
 /* hosts.c — the changes of hosts in each run of `tally launch --elastic`. */
 
 #include "base/file.h"
+#include "data/json.h"
 #include "tools/report/page.h"
 
 /* OUT/elastic.json (cli/elastic/history.h); NULL if the run has none that can be read. */
@@ -12,26 +13,21 @@ static json_t *read_history(const report_run *r)
                                                         : json_load_file(path, 0, NULL);
 }
 
-static double number_in(const json_t *event, const char *key)
-{
-    return json_number_value(json_object_get(event, key));
-}
-
 static void write_events(report_page *p, const json_t *events, const char *label)
 {
     static const char *const heads[] = {"#time (s)", "#last checkpoint", "event"};
-    const double first = number_in(json_array_get(events, 0), "time");
+    const double first = tally_json_number_at(json_array_get(events, 0), "time", 0);
 
     sheet_table_begin(&p->sheet, false, report_format(p, "Hosts of %s", label),
                       sizeof heads / sizeof *heads, heads);
     for (size_t i = 0; i < json_array_size(events); i++) {
         const json_t *event = json_array_get(events, i);
-        const char *text = json_string_value(json_object_get(event, "text"));
+        const double time = tally_json_number_at(event, "time", 0);
 
+        sheet_words(&p->sheet, report_format(p, "%.1f", time - first));
         sheet_words(&p->sheet,
-                    report_format(p, "%.1f", number_in(event, "time") - first));
-        sheet_words(&p->sheet, report_format(p, "%.0f", number_in(event, "step")));
-        sheet_words(&p->sheet, text ? text : "");
+                    report_format(p, "%.0f", tally_json_number_at(event, "step", 0)));
+        sheet_words(&p->sheet, tally_json_text_at(event, "text"));
     }
     sheet_table_end(&p->sheet);
 }

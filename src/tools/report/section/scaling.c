@@ -5,8 +5,8 @@
  *     efficiency(n) = b speed-up(n) / n
  *
  * The lines are those of the plots against hosts.  The base is the same model, data and attack on one host
- * with an ordinary optimizer, or else the fewest ranks.  Several runs of it count by their mean.  A step over all rows
- * cannot be compared with a batch, so then the speed-up is that of the whole training.
+ * with an ordinary optimizer, or else the fewest ranks.  Several runs of it count by their mean.  A step
+ * over all rows cannot be compared with a batch, so then the speed-up is that of the whole training.
  * The first step takes many times as long as others, so a run of a few has no speed. */
 
 #include "run/config/micro_batches.h"
@@ -213,39 +213,27 @@ static plot_chart chart_of(report_page *page, const scaling *s, bool efficiency)
 
 static tally_status draw(report_page *page, const scaling *s, bool efficiency)
 {
-    double y[REPORT_RUNS_MOST], ends[2] = {(double)INFINITY, 0};
+    double y[REPORT_RUNS_MOST];
     plot_series lines[2 * REPORT_RUNS_MOST + 1];
     plot_chart c = chart_of(page, s, efficiency);
 
     for (size_t i = 0; i < s->count; i++) {
         const report_line *of = &s->lines[i];
 
-        for (size_t k = 0; k < page->count; k++) {
+        for (size_t k = 0; k < page->count; k++)
             y[k] = speedup_of(s, of, k, efficiency);
-            if (!((of->runs | of->base) & report_only(k))) continue;
-            ends[0] = fmin(ends[0], s->ranks[k]);
-            ends[1] = fmax(ends[1], s->ranks[k]);
-        }
         lines[i] = (plot_series){of->name, of->name, .style = of->style};
         lines[i].style.stroke = PLOT_LINE_POINTS;
         report_summarize(page, of->runs, s->ranks, s->ranks, y, &lines[i]);
     }
+    TALLY_TRY(tally_arena_check(&page->memory, "the speedups"));
+    const double ends[] = {c.x.ticks[0], c.x.ticks[c.x.tick_count - 1]};
     const double ideal[] = {1, efficiency ? 1 : ends[1] / ends[0]};
 
     lines[s->count] = plot_guide("ideal", ends, ideal);
     c.series = lines;
     c.count = s->count + 1;
     return report_draw_chart(page, &c);
-}
-
-static tally_status draw_both(report_page *p, const scaling *s)
-{
-    if (!report_draws(p)) return TALLY_OK;
-    sheet_pictures_begin(&p->sheet);
-    TALLY_TRY(draw(p, s, false));
-    TALLY_TRY(draw(p, s, true));
-    sheet_pictures_end(&p->sheet);
-    return TALLY_OK;
 }
 
 /* ---- the table ---- */
@@ -299,7 +287,12 @@ tally_status report_write_scaling(report_page *p)
         report_omitted(p, report_all(p) & ~s.timed,
                        report_format(p, "fewer than %d timed steps", STEPS_LEAST)),
         report_omitted(p, s.timed & ~s.listed, "no comparable run on other ranks"));
-    TALLY_TRY(draw_both(p, &s));
+    if (report_draws(p)) {
+        sheet_pictures_begin(&p->sheet);
+        TALLY_TRY(draw(p, &s, false));
+        TALLY_TRY(draw(p, &s, true));
+        sheet_pictures_end(&p->sheet);
+    }
     write_table(p, &s);
     return TALLY_OK;
 }

@@ -4,6 +4,7 @@
  * communicator.  Runs of programs and of releases before 0.8 have no flags, so all used options count. */
 
 #include "base/aliases.h"
+#include "base/text.h"
 #include "data/json.h"
 #include "run/config/names.h"
 #include "run/config/precedence.h"
@@ -53,12 +54,12 @@ static const char *normalize(report_page *p, const char *name, const char *value
 {
     const tally_family *family = tally_settings_family(name);
     const tally_about *member = family ? tally_family_lookup(family, value) : NULL;
-    char *end;
-    const double x = strtod(value, &end);
+    double x;
 
     if (member) return member->name;
-    return *end || end == value || strchr(value, 'x') ? value
-                                                      : report_format(p, "%.15g", x);
+    return !strchr(value, 'x') && tally_text_real(value, &x)
+               ? report_format(p, "%.15g", x)
+               : value;
 }
 
 /* words: NULL for "--name value". */

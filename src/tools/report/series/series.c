@@ -13,15 +13,6 @@
 /* Runs that differ in more options are unrelated, and are named by their folders. */
 enum { MAX_LEGEND_OPTIONS = 7 };
 
-static bool is_varied(const report_page *p, const char *name)
-{
-    for (size_t a = 0; a < p->count; a++)
-        for (size_t b = 0; b < a; b++)
-            if (!report_given_agrees(&p->runs[a], &p->runs[b], name, false))
-                return true;
-    return false;
-}
-
 static bool is_excepted(const char *name, const char *except)
 {
     return strcmp(name, except) == 0 || tally_config_field_is_of(name, except);
@@ -128,20 +119,21 @@ void report_find_series(report_page *p)
     json_t *value;
 
     p->varied = json_object();
-    for (size_t k = 0; k < p->count; k++) {
-        report_read_given(p, &p->runs[k]);
-        const char *attack = *report_attack(&p->runs[k])
-                                 ? tally_json_text_at(p->runs[k].words, "attack")
-                                 : "";
+    for (report_run *r = p->runs; r < p->runs + p->count; r++) {
+        report_read_given(p, r);
+        const char *attack =
+            *report_attack(r) ? tally_json_text_at(r->words, "attack") : "";
 
-        p->shared_attack = !k || strcmp(attack, p->shared_attack) == 0 ? attack : "";
+        p->shared_attack =
+            r == p->runs || strcmp(attack, p->shared_attack) == 0 ? attack : "";
     }
-    for (size_t k = 0; k < p->count; k++)
-        json_object_foreach(p->runs[k].given, name, value)
+    for (report_run *a = p->runs; a < p->runs + p->count; a++)
+        json_object_foreach(a->given, name, value)
         {
-            if (!json_object_get(p->varied, name) && is_varied(p, name))
-                p->memory.failed |=
-                    json_object_set_nocheck(p->varied, name, value) != 0;
+            for (report_run *b = p->runs; b < p->runs + p->count; b++)
+                if (!report_given_agrees(a, b, name, false))
+                    p->memory.failed |=
+                        json_object_set_nocheck(p->varied, name, value) != 0;
         }
     p->are_related = json_object_size(p->varied) <= MAX_LEGEND_OPTIONS;
     for (; rest; rest &= ~series[count++].runs)

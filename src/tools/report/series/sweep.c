@@ -225,10 +225,10 @@ static tally_status draw(report_page *p, const report_sweep *s, const measure *x
                     s->count,
                     series,
                     .has_range_columns = true};
-    report_set idle = 0;
+    bool has_idle = false;
 
     for (size_t k = 0; k < p->count; k++)
-        if (*p->used_ranks[k]) idle |= report_only(k);
+        has_idle |= *p->used_ranks[k] != '\0';
     for (size_t i = 0; i < c.count; i++) {
         const report_line *line = &s->lines[i];
         const bool is_line = i < s->line_count;
@@ -250,7 +250,7 @@ static tally_status draw(report_page *p, const report_sweep *s, const measure *x
                       : report_format(p, "Each point is a value of %s. ",
                                       report_flag(p, s->option)),
         report_omitted(p, y->missing, "unfinished, or without this value"),
-        idle ? "Some runs left ranks idle. " : "",
+        has_idle ? "Some runs left ranks idle. " : "",
         y->axis.unit == PLOT_BYTES || x->axis.unit == PLOT_BYTES ? REPORT_TRAFFIC_NOTE
                                                                  : "");
     return report_draw_chart(p, &c);
