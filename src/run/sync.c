@@ -20,7 +20,6 @@
 #include "run/checkpoint/manifest.h"
 #include "run/config/names.h"
 #include "run/health/identity.h"
-#include "run/health/stall.h"
 #include "run/metrics/metrics.h"
 #include "run/metrics/timeline.h"
 #include "run/plan/exchange/form.h"

@@ -15,9 +15,7 @@
 
 #include "base/allocation.h"
 
-#include <math.h>
 #include <stdlib.h>
-#include <string.h>
 
 static tally_status allocate(tally_frame *f, size_t columns)
 {

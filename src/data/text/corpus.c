@@ -10,7 +10,6 @@
 
 #include "tally/source.h"
 
-#include "data/io/stream.h"
 #include "data/text/characters.h"
 
 #include <string.h>

@@ -8,7 +8,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <xxhash.h>
 
 enum { SMALL_UNITS_MAX = 64 }; /* of the smallest size: 16 MiB */
 

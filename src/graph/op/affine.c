@@ -9,7 +9,6 @@
 
 #include "graph/op/affine.h"
 
-#include "graph/graph.h"
 #include "kernels/gemm/gemm.h"
 #include "kernels/vector/normal_cdf.h"
 #include "kernels/vector/ranges.h"

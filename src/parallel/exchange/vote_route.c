@@ -8,7 +8,6 @@
 #include "parallel/exchange/vote_route.h"
 
 #include "base/status.h"
-#include "comm/collective/cost.h"
 #include "comm/collective/route/congestion.h"
 #include "comm/two_level.h"
 #include "kernels/bits/bits.h"

@@ -42,7 +42,6 @@
 #include "train/synchronous/report.h"
 
 #include <stdio.h>
-#include <string.h>
 
 enum {
     BUFFERS_PART = 10,

@@ -12,7 +12,6 @@
 #include "train/observer.h"
 
 #include <stdio.h>
-#include <string.h>
 
 static bool is_automatic(const char *spec)
 {

@@ -10,7 +10,6 @@
 #include "comm/progress_on_demand.h"
 #include "comm/tags.h"
 #include "run/auto/auto.h"
-#include "run/config/config.h"
 #include "run/config/names.h"
 #include "run/config/precedence.h"
 #include "run/internals.h"

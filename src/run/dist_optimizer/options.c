@@ -2,7 +2,6 @@
 
 #include "base/spec/pairs.h"
 #include "parallel/exchange/powersgd.h"
-#include "run/config/names.h"
 #include "run/dist_optimizer/dist_optimizer.h"
 #include "run/plan/job.h"
 #include "run/plan/plan.h"

@@ -9,7 +9,6 @@
 #include "data/image/folder/names.h"
 #include "data/image/shards/label.h"
 #include "data/json.h"
-#include "data/rows/files.h"
 
 #include <archive.h>
 #include <archive_entry.h>

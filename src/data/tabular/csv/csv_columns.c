@@ -11,7 +11,6 @@
 #include "data/tabular/label_checks.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 /* ---- names ---- */

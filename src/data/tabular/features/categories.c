@@ -2,7 +2,6 @@
 
 #include "data/tabular/features/categories.h"
 
-#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>

@@ -22,7 +22,6 @@
 #include "tools/console/json.h"
 #include "tools/console/places.h"
 
-#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -3,8 +3,6 @@
 #include "tools/bench/fairness/tables.h"
 #include "tools/bench/scaling/result.h"
 
-#include <math.h>
-
 /* Both axes are logarithmic, so the ideal is a straight line and a slowdown stays visible. */
 static tally_status draw_curve(html_page *p)
 {

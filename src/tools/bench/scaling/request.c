@@ -3,7 +3,6 @@
 #include "tools/bench/scaling/request.h"
 
 #include "run/auto/hosts.h"
-#include "run/config/config.h"
 #include "run/config/names.h"
 #include "run/health/reproducibility.h"
 #include "tools/bench/compare.h"

@@ -3,7 +3,6 @@
 #include "tools/bench/html/html.h"
 #include "tools/bench/strategies/table.h"
 
-#include <math.h>
 #include <string.h>
 
 static const html_field fields[] = {

@@ -19,7 +19,6 @@
 #include "run/auto/hosts.h"
 #include "run/auto/options.h"
 #include "run/config/config.h"
-#include "run/config/micro_batches.h"
 #include "run/config/precedence.h"
 #include "run/config/validation.h"
 #include "run/data/loading.h"
