@@ -228,13 +228,10 @@ size_t reduce_scatter_inbox(const tally_comm *c, size_t n)
 }
 
 tally_status reduce_scatter_open(shard_transfer *t, tally_comm *c, int tag, size_t n,
-                                 tally_real *inbox, const shard_transfer *after)
+                                 tally_real *inbox)
 {
-    const tally_status status = reduce_scatter_open_among(
-        t, c, tag, &(shard_layout){tally_group_all(c), n}, inbox);
-
-    t->after = after ? &after->task : NULL;
-    return status;
+    return reduce_scatter_open_among(t, c, tag, &(shard_layout){tally_group_all(c), n},
+                                     inbox);
 }
 
 tally_status all_gather_open(shard_transfer *t, tally_comm *c, int tag, size_t n,

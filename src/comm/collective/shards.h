@@ -44,10 +44,9 @@ typedef struct shard_transfer {
 /* Values of the inbox that a reduce-scatter of n values needs. */
 size_t reduce_scatter_inbox(const tally_comm *c, size_t n);
 
-/* Each rank's shard of v <- its sum over the ranks, in rank order.  Nothing is sent or
- * received until `after` is done, which must be started first.  Local. */
+/* Each rank's shard of v <- its sum over the ranks, in rank order.  Local. */
 tally_status reduce_scatter_open(shard_transfer *t, tally_comm *c, int tag, size_t n,
-                                 tally_real *inbox, const shard_transfer *after);
+                                 tally_real *inbox);
 
 /* Every shard of v <- that of its owner; `buckets` of these run at once.  Local. */
 tally_status all_gather_open(shard_transfer *t, tally_comm *c, int tag, size_t n,

@@ -314,8 +314,8 @@ static tally_status start_in_any_order(tally_comm *c, void *context)
     expect_ok(tally_alltoall_open(&all, c, TALLY_USER, 1, length_of(0)));
     tally_alltoall_plan(&all, length_of(0), true);
     if (c->size != 5) tally_sharded_allow_forwarding(&sum);
-    expect_ok(reduce_scatter_open(&scatter, c, TALLY_TAG(TALLY_USER, 4), VALUES, inbox,
-                                  NULL));
+    expect_ok(
+        reduce_scatter_open(&scatter, c, TALLY_TAG(TALLY_USER, 4), VALUES, inbox));
     expect_ok(all_gather_open(&gather, c, TALLY_TAG(TALLY_USER, 5), VALUES, 1));
     gather.after = &scatter.task;
     for (int k = c->rank; k < c->rank + BUCKETS; k++) {
@@ -432,7 +432,7 @@ static tally_status count_first_messages(tally_comm *c, void *context)
         tally_real *v = tally_arena_allocate(&arena, VALUES, 2 * sizeof *v);
 
         expect_ok(reduce_scatter_open(&t[k], c, TALLY_TAG(TALLY_USER, k), VALUES,
-                                      v + VALUES, NULL));
+                                      v + VALUES));
         expect_ok(shard_transfer_start(&t[k], v));
     }
     cr_assert(lt(u64, 12 << 10, c->traffic[TALLY_USER].bytes_sent));

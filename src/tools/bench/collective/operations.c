@@ -76,7 +76,7 @@ static tally_status open_all_gather(bench_operands *o)
 static tally_status open_reduce_scatter(bench_operands *o)
 {
     TALLY_TRY(open_inbox(o, reduce_scatter_inbox(o->comm, o->n)));
-    return reduce_scatter_open(&o->transfer, o->comm, TAG, o->n, o->inbox, NULL);
+    return reduce_scatter_open(&o->transfer, o->comm, TAG, o->n, o->inbox);
 }
 
 static tally_status transfer_shards(bench_operands *o)
