@@ -4,6 +4,8 @@
 
 #include "data/blocks/extents.h"
 
+#include "base/allocation.h"
+
 #include <pthread.h>
 #include <stdlib.h>
 
@@ -70,6 +72,22 @@ tally_status tally_source_add_extents(const tally_source *s, tally_split split,
     const tally_status status = add(s, split, store, samples);
     pthread_mutex_unlock(&lock);
     return status;
+}
+
+tally_status tally_source_add_row_extents(const tally_source *s, tally_split split,
+                                          tally_block_store *store, uint64_t first,
+                                          uint64_t rows)
+{
+    const tally_store_index *index = tally_store_index_of(store);
+    TALLY_SCOPED uint64_t *samples = tally_allocate(index->blocks, sizeof *samples);
+
+    if (!samples) return TALLY_FAIL(MEMORY, "no memory for %zu blocks", index->blocks);
+    for (size_t i = 0; i < index->blocks; i++) {
+        const tally_block_info *b = &index->block[i];
+
+        if (b->first_row >= first && b->first_row < first + rows) samples[i] = b->rows;
+    }
+    return tally_source_add_extents(s, split, store, samples);
 }
 
 const tally_block_extent *tally_source_extents(const tally_source *s, tally_split split,

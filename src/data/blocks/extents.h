@@ -23,6 +23,11 @@ tally_status tally_source_add_extents(const tally_source *s, tally_split split,
                                       tally_block_store *store,
                                       const uint64_t *samples);
 
+/* The same for the blocks that start within these rows, since a store may also hold other splits. */
+tally_status tally_source_add_row_extents(const tally_source *s, tally_split split,
+                                          tally_block_store *store, uint64_t first,
+                                          uint64_t rows);
+
 /* The extents of a split, in order; NULL and 0 for a source without a store.  Takes a lock,
  * so keep the result.  A source is recognized by s->options, which its copies share. */
 const tally_block_extent *tally_source_extents(const tally_source *s, tally_split split,

@@ -100,22 +100,6 @@ tally_status tally_windows_prepare(tally_source *s, tally_split split,
     return TALLY_OK;
 }
 
-static tally_status add_extents(const tally_source *s, tally_split split,
-                                const tally_windows *w)
-{
-    const tally_store_index *index = tally_store_index_of(w->store);
-    TALLY_SCOPED uint64_t *samples = tally_allocate(index->blocks + 1, sizeof *samples);
-
-    if (!samples) return TALLY_FAIL(MEMORY, "no memory for %zu blocks", index->blocks);
-    for (size_t i = 0; i < index->blocks; i++) {
-        const tally_block_info *b = &index->block[i];
-
-        if (b->first_row >= w->first && b->first_row < w->first + w->counts.samples)
-            samples[i] = b->rows;
-    }
-    return tally_source_add_extents(s, split, w->store, samples);
-}
-
 tally_status tally_windows_publish(tally_source *s)
 {
     const tally_windows *of = s->inner;
@@ -129,7 +113,8 @@ tally_status tally_windows_publish(tally_source *s)
         const tally_window_counts *c = &of[i].counts;
 
         s->label_bytes[i] = c->labels ? (double)c->label_bytes / (double)c->labels : 0;
-        TALLY_TRY(add_extents(s, i, &of[i]));
+        TALLY_TRY(
+            tally_source_add_row_extents(s, i, of[i].store, of[i].first, c->samples));
     }
     if (!s->validate_count)
         s->label_bytes[TALLY_VALIDATE] = s->label_bytes[TALLY_TRAIN];

@@ -111,24 +111,6 @@ static void warn_of_other_label(tally_source *s, const tally_schema *schema)
                         schema->target.name, label);
 }
 
-/* A store may also hold other splits. */
-static tally_status add_extents(const tally_source *s, tally_split split,
-                                const tally_table_split *rows)
-{
-    if (!rows->count) return TALLY_OK;
-    const tally_store_index *index = tally_store_index_of(rows->store);
-    TALLY_SCOPED uint64_t *samples = tally_allocate(index->blocks, sizeof *samples);
-
-    if (!samples) return TALLY_FAIL(MEMORY, "no memory for %zu blocks", index->blocks);
-    for (size_t i = 0; i < index->blocks; i++) {
-        const tally_block_info *b = &index->block[i];
-
-        if (b->first_row >= rows->first && b->first_row < rows->first + rows->count)
-            samples[i] = b->rows;
-    }
-    return tally_source_add_extents(s, split, rows->store, samples);
-}
-
 static void finish_note(tally_source *s, const tally_dense_table *t)
 {
     tally_example_files_describe(&t->files, s->note, sizeof s->note,
@@ -222,8 +204,13 @@ static tally_status open(tally_source *s)
     s->train_count = t->split[TALLY_TRAIN].count;
     s->validate_count = t->split[TALLY_VALIDATE].count;
     s->test_count = t->split[TALLY_TEST].count;
-    for (tally_split i = TALLY_TRAIN; i <= TALLY_TEST; i++)
-        TALLY_TRY(add_extents(s, i, &t->split[i]));
+    for (tally_split i = TALLY_TRAIN; i <= TALLY_TEST; i++) {
+        const tally_table_split *rows = &t->split[i];
+
+        if (!rows->count) continue;
+        TALLY_TRY(
+            tally_source_add_row_extents(s, i, rows->store, rows->first, rows->count));
+    }
     return TALLY_OK;
 }
 
