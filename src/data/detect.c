@@ -21,6 +21,7 @@
 #include "data/detect.h"
 
 #include "base/file.h"
+#include "base/system/directory.h"
 #include "data/graph/graph.h"
 #include "data/image/shards/probe.h"
 #include "data/io/file_name.h"
@@ -34,7 +35,6 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 
 static const char tables[] = ".csv .tsv .npy";
 
@@ -149,7 +149,6 @@ tally_status tally_source_detect(const char *path, tally_data_hint hint, char *s
                                  size_t most)
 {
     const char *source = "";
-    struct stat facts;
     bool quoted = strchr(path, ',') != NULL;
 
     if (hint == TALLY_HINT_NODES ||
@@ -165,7 +164,7 @@ tally_status tally_source_detect(const char *path, tally_data_hint hint, char *s
     else if (hint != TALLY_HINT_TABLE && hint != TALLY_HINT_BYTES &&
              tally_path_has_tokens(path))
         source = "tokenized:train";
-    else if (stat(path, &facts) == 0 && S_ISDIR(facts.st_mode))
+    else if (tally_is_directory(path))
         TALLY_TRY(detect_folder(path, hint, &source));
     else
         TALLY_TRY(detect_file(path, hint, &source));

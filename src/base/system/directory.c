@@ -176,6 +176,13 @@ bool tally_exists_in(const char *folder, const char *name)
            tally_file_exists(path);
 }
 
+bool tally_is_directory(const char *path)
+{
+    struct stat info;
+
+    return stat(path, &info) == 0 && S_ISDIR(info.st_mode);
+}
+
 bool tally_is_same_file(const char *a, const char *b)
 {
     struct stat first, second;

@@ -37,6 +37,9 @@ tally_status tally_directory_exchange(const char *a, const char *b);
 /* tally_file_exists for a name below a folder; false if the path is too long. */
 bool tally_exists_in(const char *folder, const char *name);
 
+/* Whether the path leads to a directory, also through a link. */
+bool tally_is_directory(const char *path);
+
 /* Whether both paths lead to one existing file or directory. */
 bool tally_is_same_file(const char *a, const char *b);
 

@@ -7,11 +7,11 @@
  * first.  Other names are options.  Training and test set are both required: an
  * accuracy without a test set is not one. */
 
+#include "base/system/directory.h"
 #include "data/image/images.h"
 #include "data/source.h"
 
 #include <stdio.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 typedef struct idx {
@@ -45,19 +45,12 @@ static const char *const standard_names[TALLY_PICTURE_PARTS] = {
     [TALLY_TEST_LABELS] = "t10k-labels-idx1-ubyte",
 };
 
-static bool is_folder(const char *path)
-{
-    struct stat facts;
-
-    return stat(path, &facts) == 0 && S_ISDIR(facts.st_mode);
-}
-
 static tally_status check_folder(const char *dir)
 {
     if (!dir || !*dir)
         return TALLY_FAIL(OPTION, "data idx: dir is required, such as "
                                   "idx:dir=data/mnist; tally get-data fetches MNIST");
-    if (!is_folder(dir))
+    if (!tally_is_directory(dir))
         return TALLY_FAIL(FILE,
                           "data idx: dir=%s is not a folder; tally get-data mnist "
                           "creates data/mnist",
@@ -112,7 +105,8 @@ static tally_status open(tally_source *s)
     };
     tally_images *p;
 
-    if (s->unlabelled && o->dir && !is_folder(o->dir)) return open_file(s, o->dir);
+    if (s->unlabelled && o->dir && !tally_is_directory(o->dir))
+        return open_file(s, o->dir);
     TALLY_TRY(check_folder(o->dir));
     TALLY_TRY(tally_images_new(s, &p));
     for (int i = 0; i < TALLY_PICTURE_PARTS; i++)

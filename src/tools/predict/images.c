@@ -9,6 +9,7 @@
 
 #include "base/allocation.h"
 #include "base/file.h"
+#include "base/system/directory.h"
 #include "base/text.h"
 #include "data/image/decode/decode.h"
 #include "data/image/folder/list.h"
@@ -22,7 +23,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 
 enum { PART_FILES = 256 };
 
@@ -78,13 +78,6 @@ static void begin_batch(predict_input *r)
 
 /* ---- files ---- */
 
-static bool is_folder(const char *path)
-{
-    struct stat facts;
-
-    return stat(path, &facts) == 0 && S_ISDIR(facts.st_mode);
-}
-
 static tally_status add_part(predict_input *r, part next)
 {
     images *p = r->inner;
@@ -128,7 +121,7 @@ static tally_status add_path(predict_input *r, const char *name,
     const char *shards = tally_image_shards_probe(name, false);
 
     if (shards) return add_shards(r, name, shards);
-    if (!is_folder(name)) return add_file(r, name, false);
+    if (!tally_is_directory(name)) return add_file(r, name, false);
     TALLY_TRY(tally_image_list_read(&folder, name, &no_splits));
     tally_name_list_join(unread, &folder.skipped);
     for (size_t i = 0; i < folder.count; i++) {

@@ -3,6 +3,7 @@
 #include "data/graph/input/input.h"
 
 #include "base/scalar.h"
+#include "base/system/directory.h"
 #include "data/graph/graph.h"
 #include "data/graph/input/split_columns.h"
 #include "data/io/file_name.h"
@@ -10,7 +11,6 @@
 
 #include <math.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <xxhash.h>
 
 /* ---- the graph ---- */
@@ -269,10 +269,8 @@ static void compare_split(const graph_input *in, const tally_graph_split *p)
 static tally_status read_split(graph_input *in, const char *path)
 {
     __attribute__((cleanup(tally_npz_close))) tally_npz z = {0};
-    struct stat info;
 
-    if (stat(path, &info) == 0 && S_ISDIR(info.st_mode))
-        return graph_read_ogb_split(in, path);
+    if (tally_is_directory(path)) return graph_read_ogb_split(in, path);
     TALLY_TRY(tally_npz_read(&z, path));
     TALLY_TRY(tally_graph_split_parse(in->graph, &z));
     warn_of_unused_split(in, &z);
