@@ -14,6 +14,7 @@
 
 #include "kernels/gemm/gemm.h"
 
+#include "base/scalar.h"
 #include "kernels/gemm/double_tiles.h"
 #include "kernels/gemm/onednn.h"
 #include "kernels/gemm/packed/packed.h"
@@ -271,11 +272,6 @@ tally_gemm tally_gemm_of(tally_turn turn, tally_product p, const tally_real *a,
                         .row_c = at_least_1(p.columns)};
 }
 
-static size_t least(size_t a, size_t b)
-{
-    return a < b ? a : b;
-}
-
 /* to <- rows × columns values of a matrix whose rows are `stride` apart. */
 static void convert(tally_stored from, size_t first, size_t stride, size_t rows,
                     size_t columns, tally_real *to)
@@ -292,8 +288,9 @@ static void by_converting(const tally_gemm *g, size_t i, size_t j)
     size_t k = 0;
 
     do {
-        tally_product p = {least(SIDE, g->p.rows - i), least(SIDE, g->p.columns - j),
-                           least(SIDE, g->p.inner - k)};
+        tally_product p = {tally_min(SIDE, g->p.rows - i),
+                           tally_min(SIDE, g->p.columns - j),
+                           tally_min(SIDE, g->p.inner - k)};
         tally_gemm part = tally_gemm_of(g->turn, p, a, b, g->c + i * g->row_c + j);
 
         if (g->turn == TALLY_TN)

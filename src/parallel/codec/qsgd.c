@@ -16,6 +16,7 @@
 
 #include "base/scalar.h"
 #include "kernels/bits/half.h"
+#include "kernels/vector/dot.h"
 #include "parallel/codec/codec.h"
 #include "parallel/codec/memory.h"
 #include "parallel/codec/pack.h"
@@ -78,15 +79,6 @@ static double distortion(const tally_codec *k, size_t count)
     return (n > 1 ? fmin(n / (s * s), sqrt(n) / s) : 0) + 1e-6;
 }
 
-static float euclidean_norm(const tally_real *v, size_t n)
-{
-    double squares = 0;
-
-    for (size_t i = 0; i < n; i++)
-        squares += (double)v[i] * (double)v[i];
-    return (float)sqrt(squares);
-}
-
 /* Magnitudes have the order of their bits, in which NaN comes last.  Unlike a maximum of
  * floats, that of integers vectorizes. */
 static float maximum_norm(const tally_real *v, size_t n)
@@ -139,8 +131,8 @@ static tally_status write_norm(const tally_coding *c, size_t at, size_t n)
     const tally_real *v = (const tally_real *)c->from + at;
     float *norm = c->to;
 
-    norm[at / o->bucket] =
-        o->norm == GREATEST ? maximum_norm(v, n) : euclidean_norm(v, n);
+    norm[at / o->bucket] = o->norm == GREATEST ? maximum_norm(v, n)
+                                               : (float)sqrt(tally_serial_dot(v, v, n));
     return TALLY_OK;
 }
 
