@@ -267,23 +267,17 @@ tally_status tally_graph_split_random(tally_graph_split *p, const tally_edges *g
 {
     uint64_t room[TALLY_GRAPH_SPLITS] = {
         [TALLY_VALIDATE] = validate, [TALLY_TEST] = test};
-    uint64_t *left = tally_allocate(g->classes, sizeof *left);
-    int8_t *where = NULL;
-    tally_status status =
-        left ? open_where(&where, g->nodes)
-             : TALLY_FAIL(MEMORY, "no memory for %zu classes", g->classes);
+    TALLY_SCOPED uint64_t *left = tally_allocate(g->classes, sizeof *left);
+    TALLY_SCOPED int8_t *where = NULL;
 
     *p = (tally_graph_split){0};
-    for (size_t c = 0; !status && c < g->classes; c++)
+    if (!left) return TALLY_FAIL(MEMORY, "no memory for %zu classes", g->classes);
+    TALLY_TRY(open_where(&where, g->nodes));
+    for (size_t c = 0; c < g->classes; c++)
         left[c] = per_class;
-    if (!status) {
-        deal(g, seed, left, room, where);
-        status = check_dealt(g, left, room);
-    }
-    if (!status) status = list(p, where, g->nodes);
-    free(left);
-    free(where);
-    return status;
+    deal(g, seed, left, room, where);
+    TALLY_TRY(check_dealt(g, left, room));
+    return list(p, where, g->nodes);
 }
 
 void tally_graph_split_close(tally_graph_split *p)

@@ -123,13 +123,10 @@ tally_status tally_peft_parse_config(tally_low_rank *config, const char *path,
 {
     const size_t mark = n >= 3 && memcmp(text, "\xEF\xBB\xBF", 3) == 0 ? 3 : 0;
     json_error_t error;
-    json_t *json = json_loadb(text + mark, n - mark, 0, &error);
+    json_auto_t *json = json_loadb(text + mark, n - mark, 0, &error);
 
     if (!json) return TALLY_FAIL(FORMAT, "%s:%d: %s", path, error.line, error.text);
-    tally_status status = read_config(config, json, path);
-
-    json_decref(json);
-    return status;
+    return read_config(config, json, path);
 }
 
 /* ---- the tensors ---- */

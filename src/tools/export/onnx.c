@@ -331,15 +331,13 @@ static tally_status write_pieces(const onnx_graph *g, const tally_strbuf *head,
 
 tally_status onnx_write(onnx_graph *g, const char *path, const char *const *metadata)
 {
-    tally_strbuf head = {0};
+    TALLY_SCOPED_STRBUF head = {0};
 
     protobuf_string(&g->interface, GRAPH_NAME, "tally");
     size_t inner = g->interface.n + g->nodes.n + g->constants.n;
     describe(&head, metadata);
     protobuf_begin(&head, MODEL_GRAPH, inner);
-    tally_status status = write_pieces(g, &head, inner, path);
-    tally_strbuf_close(&head);
-    return status;
+    return write_pieces(g, &head, inner, path);
 }
 
 void onnx_close(onnx_graph *g)

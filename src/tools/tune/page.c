@@ -84,7 +84,7 @@ static tally_status draw(view *v, size_t d)
 static void write_best(view *v, const tally_trial *best)
 {
     report_sheet *s = &v->page.sheet;
-    tally_strbuf command = {0};
+    TALLY_SCOPED_STRBUF command = {0};
     char text[64];
 
     sheet_section(s, "best", "Best trial");
@@ -100,7 +100,6 @@ static void write_best(view *v, const tally_trial *best)
     sheet_code_begin(s);
     if (command.at) sheet_code_word(s, command.at);
     sheet_code_end(s);
-    tally_strbuf_close(&command);
 }
 
 static tally_status write_effects(view *v)
@@ -218,13 +217,12 @@ static tally_status write_sheet(view *v, const tally_trial *best)
 /* "Hyperparameter importance: lr 81 %, batch-size 6 %" */
 static void print_importance(const view *v, FILE *to)
 {
-    tally_strbuf line = {0};
+    TALLY_SCOPED_STRBUF line = {0};
 
     for (size_t d = 0; v->known && d < v->search->range_count; d++)
         report_add(&line, "%s %s %.0f %%", d ? "," : "", v->search->ranges[d].name,
                    100 * v->effects[d].share);
     if (line.at) cli_say(to, "Hyperparameter importance:", line.at);
-    tally_strbuf_close(&line);
 }
 
 tally_status tune_page_write(const tune_plan *plan, const tally_search *s,

@@ -26,7 +26,7 @@ typedef struct tune_peer {
 /* Prints one line with the trial's loss, accuracy and values. */
 static void print_trial(const tune_scheduler *d, const tally_trial *t, size_t i)
 {
-    tally_strbuf line = {0};
+    TALLY_SCOPED_STRBUF line = {0};
 
     if (d->plan->quiet) return;
     report_add(&line, "trial %zu, %zu of %zu  ", i + 1, d->ended, d->search.count);
@@ -39,7 +39,6 @@ static void print_trial(const tune_scheduler *d, const tally_trial *t, size_t i)
     if (t->why[0]) report_add(&line, "  %s", t->why);
     if (tally_search_best(&d->search) == t) report_add(&line, "  (best so far)");
     if (line.at) cli_say(stderr, "", line.at);
-    tally_strbuf_close(&line);
 }
 
 /* ---- replies ---- */

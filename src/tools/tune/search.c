@@ -55,7 +55,7 @@ static tally_status print_result(const tune_job *j, const tune_group *g, double 
 {
     const tally_search *s = &g->scheduler->search;
     const tally_trial *best = tally_search_best(s);
-    tally_strbuf command = {0};
+    TALLY_SCOPED_STRBUF command = {0};
     char time[CLI_QUANTITY_MOST];
 
     if (!best) return fail_all(s);
@@ -69,13 +69,10 @@ static tally_status print_result(const tune_job *j, const tune_group *g, double 
             g->all->ops->spend ? " (simulated)" : "", (size_t)(best - s->trials) + 1,
             best->loss);
     tune_settings_command(&j->plan, best->at, g->validate, &command);
-    tally_status status = tally_strbuf_status(&command);
-    if (!status && j->json)
-        status = print_json(g->scheduler, best, command.at, seconds);
-    else if (!status)
-        puts(command.at);
-    tally_strbuf_close(&command);
-    return status;
+    TALLY_TRY(tally_strbuf_status(&command));
+    if (j->json) return print_json(g->scheduler, best, command.at, seconds);
+    puts(command.at);
+    return TALLY_OK;
 }
 
 /* The error of a search that a signal stopped on any rank. */

@@ -178,7 +178,7 @@ static void advise(tally_run *run)
     const tally_comm *c = run->comm;
     char path[TALLY_PATH_MOST], launch[48] = "";
     json_auto_t *stored = NULL;
-    tally_strbuf command = {0};
+    TALLY_SCOPED_STRBUF command = {0};
     const plugin_file *plugin;
 
     outcome_of(run)->has_advised = true;
@@ -202,7 +202,6 @@ static void advise(tally_run *run)
                  ", and it is kept; to go back to it%s: tally %strain --resume %s",
                  step, c->nodes > 1 ? ", start on the same hosts" : "", launch,
                  (const char *)command.at);
-    tally_strbuf_close(&command);
 }
 
 /* ---- judging ---- */

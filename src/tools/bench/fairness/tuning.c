@@ -115,7 +115,7 @@ static tally_status adopt(tally_run *request, const tune_plan *plan,
 static tally_status record(bench_row *row, const tune_plan *plan,
                            const tally_trial *best)
 {
-    tally_strbuf values = {0};
+    TALLY_SCOPED_STRBUF values = {0};
     json_t *ranges = json_array();
 
     for (size_t d = 0; d < plan->range_count; d++)
@@ -125,7 +125,6 @@ static tally_status record(bench_row *row, const tune_plan *plan,
                                   (json_int_t)plan->trials, "ranges", ranges, "at_edge",
                                   tune_settings_check_edges(plan, best->at, row->name));
 
-    tally_strbuf_close(&values);
     return json_object_update(row->record, keys)
                ? TALLY_FAIL(MEMORY, "no memory for the tuned values")
                : TALLY_OK;

@@ -143,11 +143,9 @@ tally_status export_classifier_files(const language_model *lm, json_t *config,
         set_labels(config, names);
     }
     if (a->task == TALLY_CLASSIFIES_TEXTS) return write_tokenizer(lm, folder);
-    char *text = json_dumps(m->schema, JSON_COMPACT);
-    const tally_status status = tally_image_schema_parse(&images, text);
+    TALLY_SCOPED char *text = json_dumps(m->schema, JSON_COMPACT);
 
-    free(text);
-    TALLY_TRY(status);
+    TALLY_TRY(tally_image_schema_parse(&images, text));
     if (a->class_name) return write_processor(lm, &images, folder);
     set_timm_config(config, names, &lm->hf->config.backbone, &images);
     return TALLY_OK;

@@ -326,7 +326,7 @@ static tally_status align(tally_file *f)
 
 static tally_status write_header(gguf *g, const tally_vocabulary *v, tally_file *f)
 {
-    char *bytes = NULL;
+    TALLY_SCOPED char *bytes = NULL;
     size_t n = 0;
 
     g->header = open_memstream(&bytes, &n);
@@ -337,15 +337,12 @@ static tally_status write_header(gguf *g, const tally_vocabulary *v, tally_file 
     describe_tensors(g);
     const bool failed = ferror(g->header);
     const uint64_t counts[] = {g->tensors, g->keys};
-    tally_status status =
-        fclose(g->header) != 0 || failed
-            ? TALLY_FAIL(MEMORY, "no memory for the header of %s", f->path)
-            : tally_file_write(f, "GGUF\3\0\0\0", 8);
 
-    if (!status) status = tally_file_write(f, counts, sizeof counts);
-    if (!status) status = tally_file_write(f, bytes, n);
-    free(bytes);
-    return status;
+    if (fclose(g->header) != 0 || failed)
+        return TALLY_FAIL(MEMORY, "no memory for the header of %s", f->path);
+    TALLY_TRY(tally_file_write(f, "GGUF\3\0\0\0", 8));
+    TALLY_TRY(tally_file_write(f, counts, sizeof counts));
+    return tally_file_write(f, bytes, n);
 }
 
 /* What llama.cpp divides each frequency by, in sequences of that length. */
