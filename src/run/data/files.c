@@ -23,8 +23,8 @@
 #include "data/note.h"
 #include "data/progress.h"
 #include "run/checkpoint/description.h"
-#include "run/config/precedence.h"
 #include "run/internals.h"
+#include "run/plan/request.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -49,14 +49,6 @@ void run_files_close(run_files *f)
 }
 
 /* ---- the stored record ---- */
-
-/* An evaluation reads test data that it is given as it is now. */
-static bool is_typed(const tally_run *run, const char *name)
-{
-    const setting *s = run->config ? tally_settings_winner(run->config, name) : NULL;
-
-    return s && s->origin > TALLY_FROM_MANIFEST;
-}
 
 /* path: the run folder, or a checkpoint in it or in its abandoned-N.  *list stays NULL if this host has none. */
 static tally_status read_private(const run_files *f, const char *path, json_t **list)
@@ -83,7 +75,9 @@ static tally_status read_stored(run_files *f, const tally_run *run)
     tally_file_record *r = &f->record;
     json_auto_t *description = NULL;
 
-    if (run->like && (is_typed(run, "data.test") || is_typed(run, "data.validation")))
+    /* An evaluation reads test data that it is given as it is now. */
+    if (run->like && (request_overrides(run, "data.test") ||
+                      request_overrides(run, "data.validation")))
         return TALLY_OK;
     if (path)
         TALLY_TRY(tally_description_find(&description, path));

@@ -163,9 +163,8 @@ static tally_status repeat_if_typed(const launch *l, tally_run *run, const char 
 {
     const setting *s = tally_settings_winner(l->given.config, name);
 
-    return s && s->origin > TALLY_FROM_MANIFEST
-               ? tally_run_set(run, name, tally_mirror_original(s->value))
-               : TALLY_OK;
+    if (!s || s->origin == TALLY_FROM_MANIFEST) return TALLY_OK;
+    return tally_run_set(run, name, tally_mirror_original(s->value));
 }
 
 static tally_status open_and_work(const launch *l, tally_run *run, tally_comm *c)
