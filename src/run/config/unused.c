@@ -8,9 +8,10 @@
 #include "run/config/unused.h"
 
 #include "base/option.h"
+#include "base/spec/pairs.h"
 #include "base/text.h"
 #include "model/net.h"
-#include "run/config/precedence.h"
+#include "run/config/names.h"
 #include "train/observer.h"
 
 #include <stdio.h>
@@ -30,20 +31,38 @@ bool tally_option_is_ignored(const tally_selection *s, const tally_choice *x)
     return !x->read;
 }
 
+/* A default counts only if it was typed: run files list all, and s->flags has none that Tally sets.
+ * An exchange that reads no compressor or aggregate does what their defaults say. */
+static bool is_set(const tally_run *run, const tally_choice *c, const char *key)
+{
+    const settings *s = run->config;
+    const bool is_plain = tally_config_field_is_of(c->option->name, "codec aggregate");
+    json_auto_t *flags = is_plain && !key ? NULL : json_loads(s->flags, 0, NULL);
+
+    for (const setting *x = s->at; x < s->at + s->count; x++) {
+        const char *own = tally_setting_key(x, c->option->name);
+
+        if (x->origin == TALLY_FROM_COMMAND && json_object_get(flags, x->name) &&
+            (own || strcmp(x->name, c->option->name) == 0) &&
+            (!key || (own ? strcmp(own, key) == 0 : tally_spec_has_key(x->typed, key))))
+            return true;
+    }
+    return key ? tally_choice_key_changed(c, key) : c->changed;
+}
+
 static void check_options(const tally_run *run, const tally_selection *s)
 {
     const tally_choice *reference = tally_selection_option(s, "rate_reference");
-    char message[MESSAGE_MOST] = "";
-    char flag[TALLY_FLAG_MOST];
+    char message[MESSAGE_MOST] = "", flag[TALLY_FLAG_MOST];
     size_t used = 0;
 
     for (const tally_choice *c = s->at; c < s->at + s->count; c++)
-        if (c->changed && !c->implied_by && tally_option_is_ignored(s, c))
+        if (!c->implied_by && tally_option_is_ignored(s, c) && is_set(run, c, NULL))
             tally_text_append(message, sizeof message, &used, "%s%s",
                               used ? ", " : "not read by this trainer: ",
                               tally_option_flag(c->option->name, flag));
     if (used) run_warn(run, "%s", message);
-    if (reference->changed && reference->read &&
+    if (is_set(run, reference, NULL) && reference->read &&
         run->options->rate_scaling == TALLY_SCALING_NONE)
         run_warn(run, "--lr-reference has no effect without --lr-scaling");
     if (run->options->zero && run->exchange.comm->size == 1)
@@ -58,10 +77,9 @@ static void check_options(const tally_run *run, const tally_selection *s)
 static void warn_of_key(const tally_run *run, const tally_choice *c, const char *key,
                         const char *reason)
 {
-    char flag[TALLY_FLAG_MOST];
-    char value[TALLY_OPTION_TEXT_MOST];
+    char flag[TALLY_FLAG_MOST], value[TALLY_OPTION_TEXT_MOST];
 
-    if (!tally_choice_key_changed(c, key)) return;
+    if (!is_set(run, c, key)) return;
     run_warn(run, "%s %s: %s=%s has no effect %s",
              tally_option_flag(c->option->name, flag), c->member->name, key,
              tally_options_get(c->member, c->keys, key, value), reason);
@@ -70,9 +88,7 @@ static void warn_of_key(const tally_run *run, const tally_choice *c, const char 
 /* "if KEY=A|B uses KEY...", where the condition does not hold. */
 static void check_uses(const tally_run *run, const tally_choice *c)
 {
-    char key[TALLY_FLAG_MOST];
-    char value[TALLY_OPTION_TEXT_MOST];
-    char reason[MESSAGE_MOST];
+    char key[TALLY_FLAG_MOST], value[TALLY_OPTION_TEXT_MOST], reason[MESSAGE_MOST];
     tally_clause clause;
     tally_substring word;
 
@@ -99,23 +115,23 @@ static void check_uses(const tally_run *run, const tally_choice *c)
 static void check_ignores(const tally_run *run, const tally_selection *s,
                           const tally_choice *c)
 {
-    char key[TALLY_FLAG_MOST];
-    char reason[MESSAGE_MOST];
+    char name[TALLY_FLAG_MOST], reason[MESSAGE_MOST];
     tally_clause clause;
     tally_substring word;
 
     for (const char *text = c->declaration;
          tally_selection_next(s, c, &text, TALLY_IGNORES, &clause);)
         while (tally_substring_next(&clause.words, &word)) {
-            const char *dot = memchr(word.at, '.', word.length);
-            const tally_choice *owner = dot ? tally_selection_find(s, c, word) : NULL;
+            snprintf(name, sizeof name, "%.*s", (int)word.length, word.at);
+            char *key = name;
+            const tally_choice *owner =
+                *strsep(&key, ".") ? tally_selection_option(s, name) : c;
 
-            if (!owner) continue;
-            snprintf(key, sizeof key, "%.*s", (int)(word.at + word.length - dot - 1),
-                     dot + 1);
+            if (!key || !owner || !owner->member) continue;
             snprintf(reason, sizeof reason, "%.*s", (int)clause.reason.length,
                      clause.reason.length ? clause.reason.at : "");
-            warn_of_key(run, owner, key, reason[0] ? reason : "in this run");
+            if (tally_options_find(owner->member, key))
+                warn_of_key(run, owner, key, reason[0] ? reason : "in this run");
         }
 }
 

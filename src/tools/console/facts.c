@@ -49,6 +49,7 @@ tally_status cli_facts_gather(const tally_run *run, cli_facts *facts)
                          .threads = (int)tally_run_threads(run),
                          .simulated =
                              tally_provides(&c->ops->about, NULL, "simulated_ranks")};
+    if (facts->simulated && !run->options->threads) facts->threads = 1; /* as modeled */
     return look_around(c, facts);
 }
 

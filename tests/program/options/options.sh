@@ -67,10 +67,25 @@ expect 0 "passes=1 has no effect without --shards" tiny --mix federated:passes=1
 expect 0 "power=2 has no effect with damp=none" tiny --trainer server:power=2
 expect 0 "l2=0.1 has no effect with --consistency eamsgd" tiny --trainer server --consistency eamsgd --rule sgd:l2=0.1
 expect 0 "dropout1 has no effect" tiny --model mlp:hidden=4,dropout=0.5 --estimator zeroth
+
+# A typed default is ignored too, but a run file and a stored run list all defaults.
+expect 0 "this trainer: --lr, --batch-size, --epochs$" tiny --trainer admm --lr 0.1 --batch-size 32 --epochs 10 --output typed
+expect 0 "warning: --lr-reference has no effect" tiny --lr-reference 256
+expect 0 "power=1 has no effect with damp=none" tiny --trainer server:power=1
+expect 0 "l2=0 has no effect with --consistency eamsgd" tiny --trainer server --consistency eamsgd --rule sgd --rule.l2 0
+tiny --trainer admm --dry-run >all.ini 2>err
+for options in all.ini "--resume typed --steps 8" "--steps 2 --compression fp32 --aggregate mean"; do
+    # shellcheck disable=SC2086
+    "$TALLY" train $options >out 2>err || fail "$options: $(<err)"
+    ! grep "not read\|no effect" err || fail "a warning about $options"
+done
 for options in "--mix federated:method=fedprox,pull=0.5 --lr 0.05" "--trainer admm --model gamlp:hidden=4"; do
     # shellcheck disable=SC2086
     ! tiny $options 2>&1 >out | grep -v "learned little" || fail "a warning about $options"
 done
+
+# The modeled clock counts one thread, however many cores compute.
+expect 0 "1 host, 1 thread each" "$TALLY" train --model softmax --steps 2 --comm sim:ranks=1
 
 # ---- defaults that depend on the trainer ----
 
