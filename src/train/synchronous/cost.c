@@ -9,7 +9,8 @@
 #include <math.h>
 
 /* The backward pass is two thirds of a gradient.  Only that of the last micro-batch sends, and
- * the last bucket leaves after it.  The link stays busy while the processor does its part of a transfer. */
+ * the last bucket leaves after it.  The link stays busy while the processor does its part of a transfer.
+ * Small messages take TCP's fixed time and that for their bytes; train_cost has the bound for large ones. */
 static tally_status dense_cost(const cost_job *job, step_cost *cost)
 {
     const uint64_t micro_batches = job->options->accumulate;
@@ -31,6 +32,11 @@ static tally_status dense_cost(const cost_job *job, step_cost *cost)
     cost->hidden = fmax(fmin(sending * backward, all.transfer.seconds - exposed), 0);
     cost->statistics = batch_statistics_cost(job);
     cost->control = step_agreement_cost(&job->network, all.transfer.seconds);
+    const tally_transfer t = step_cost_communication(cost);
+    const double fixed = cost_message_seconds(job, t.messages);
+
+    cost->control.seconds +=
+        fmax(fixed + fmin(cost_tcp_seconds(job, t), fixed) - t.seconds, 0);
     return TALLY_OK;
 }
 

@@ -41,6 +41,12 @@ for strategy, link, threads in itertools.product(STRATEGIES, LINKS, (1, 8, 32)):
         wrong.append(flags)
 assert not wrong, wrong
 
+# With many small messages, TCP's work for all of them limits a step.
+for method in "--strategy vote --hosts 12", "--strategy allreduce --hosts 12":
+    flags = f"--data digits --model mlp:hidden=128x128 --batch-size 8 --epochs 1 --link 10gbit,25us {method}"
+    row, = json.loads(tally(f"bench predict {flags} --json").stdout)["rows"]
+    assert abs(row["step_ms"] * train(flags)["steps"] / 1e3 / train(flags)["seconds"] - 1) < 0.15, (flags, row)
+
 # Each part of the model counts, and the machine's cores do not.
 fast = "--link 25gbit,2us"
 assert seconds(f"{fast} --threads 8") < seconds(f"{fast} --threads 1") / 2
