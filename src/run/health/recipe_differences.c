@@ -53,10 +53,9 @@ static void compare(differences *d, const char *option, const char *key,
 static void compare_option(differences *d, const tally_run *run, const tally_run *plain,
                            const char *name)
 {
-    const tally_choice *a = tally_selection_option(
-                           &((settings *)run->config)->selection, name),
-                       *b = tally_selection_option(
-                           &((settings *)plain->config)->selection, name);
+    const settings *s = run->config, *t = plain->config;
+    const tally_choice *a = tally_selection_option(&s->selection, name),
+                       *b = tally_selection_option(&t->selection, name);
     char own[TALLY_OPTION_TEXT_MOST], other[TALLY_OPTION_TEXT_MOST];
 
     if (a->member && a->member == b->member) {
@@ -68,6 +67,9 @@ static void compare_option(differences *d, const tally_run *run, const tally_run
     }
     tally_options_get(&tally_config_about, run->options, name, own);
     tally_options_get(&tally_config_about, plain->options, name, other);
+    if (run->options->steps && strcmp(name, "epochs") == 0) return;
+    if (run->options->steps && !plain->options->steps && strcmp(name, "steps") == 0)
+        snprintf(other, sizeof other, "--epochs %.0f", (double)plain->options->epochs);
     own[strcspn(own, ":")] = other[strcspn(other, ":")] = '\0';
     compare(d, name, "", own, other);
 }

@@ -104,6 +104,10 @@ class Methods(unittest.TestCase):
         for flags in "", "--compression topk:k=1", "--attack straggler:ranks=1", "--compression sign --optimizer.beta1 0.5":
             self.assertEqual(differences(flags), "", flags)
 
+    def test_the_recipe_line_compares_chosen_steps_with_epochs(self):
+        said = train("--data mnist1k --model cnn --hosts 4 --link 1gbit,50us --strategy auto")["said"]
+        self.assertRegex(said, r"unlike all-reduce, .*--steps \d+ \(--epochs \d+\)")
+
     def test_a_straggler_changes_only_the_time(self):
         write_sparse_rows()
         for job in (f"{MLP} --strategy vote", f"{MLP} --compression topk", f"{MLP} --strategy sparseloco",
