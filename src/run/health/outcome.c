@@ -76,14 +76,15 @@ void run_outcome_begin(run_outcome *o, const tally_run *run)
     };
 }
 
-/* With local steps the first score may come late; and the first update may diverge. */
-static bool is_initial(const loss_mean *initial, const tally_run *run,
+/* The first score may come late, after local steps or a resume with another loss; and the first update may diverge. */
+static bool is_initial(const run_outcome *o, const tally_run *run,
                        const tally_score *score)
 {
-    if (!(initial->count > 0)) return run->step <= run->steps / 10;
-    return run->step <= INITIAL_STEPS && initial->count < INITIAL_SAMPLES &&
-           score->loss_sum * initial->count <
-               blowup_factor * initial->sum * (double)score->count;
+    if (!(o->initial.count > 0))
+        return run->step <= run->steps / 10 || (o->first_step && isinf(o->lowest));
+    return run->step <= INITIAL_STEPS && o->initial.count < INITIAL_SAMPLES &&
+           score->loss_sum * o->initial.count <
+               blowup_factor * o->initial.sum * (double)score->count;
 }
 
 /* Random weights may be worse than giving every class the same probability.  A standardized target
@@ -179,7 +180,7 @@ static void watch_loss(run_outcome *o, const tally_run *run, const tally_score *
 
 void run_outcome_step(run_outcome *o, const tally_run *run, const tally_score *score)
 {
-    if (is_initial(&o->initial, run, score)) {
+    if (is_initial(o, run, score)) {
         o->initial.sum += score->loss_sum;
         o->initial.count += (double)score->count;
     }

@@ -58,6 +58,18 @@ for strategy in vote diloco async; do
     go_back $strategy 192
 done
 
+# ---- another loss has another scale ----
+
+for change in "--loss.smoothing 0.5" "--loss mse"; do
+    rm -rf other && cp -a healthy other
+    for steps in 260 320; do
+        # shellcheck disable=SC2086
+        "$TALLY" train --resume other --steps $steps --lr 0.001 $change 2>err || fail "$change: $(<err)"
+        ! grep "collapsed\|loss rose" err || fail "$change is taken for a collapse"
+    done
+done
+expect 7 "is that of step 320" "$TALLY" train --resume other --steps 340 --lr 1e30
+
 # ---- extending a finished run ----
 
 for schedule in cosine cosine:hold=0.5 step:every=10; do

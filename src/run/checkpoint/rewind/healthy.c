@@ -20,6 +20,7 @@
 #include "run/checkpoint/rewind/rewind.h"
 #include "run/internals.h"
 #include "run/metrics/metrics.h"
+#include "run/resume/changes.h"
 #include "train/observer.h"
 
 #include <inttypes.h>
@@ -56,8 +57,8 @@ static tally_status note_loss(void *context, uint64_t step, tally_reading line)
     return TALLY_OK;
 }
 
-/* The loaded checkpoint is older than a snapshot that was restored. */
-static tally_status read_health(const tally_folder *f, stored_health *h)
+/* The loaded checkpoint is older than a snapshot that was restored.  Another loss has another scale. */
+static tally_status read_health(const tally_folder *f, settings *s, stored_health *h)
 {
     char path[TALLY_PATH_MOST];
     const json_t *json = json_object_get(f->loaded, "health");
@@ -77,6 +78,10 @@ static tally_status read_health(const tally_folder *f, stored_health *h)
         (uint64_t)json_integer_value(json_object_get(json, "healthy_step")),
         (uint64_t)json_integer_value(json_object_get(json, "advised_step"))
     };
+    if (changes_has(s, f->loaded, "loss") || changes_has(s, f->loaded, "penalty") ||
+        changes_has(s, f->loaded, "class_weights") || changes_has(s, f->loaded, "task"))
+        *h = (stored_health){
+            .best_window = HUGE_VAL, HUGE_VAL, h->healthy_step, h->advised_step};
     /* The previous one is pruned when this one has proved healthy. */
     TALLY_TRY(tally_checkpoint_path(path, f->path, h->healthy_step, ""));
     TALLY_TRY(tally_file_look(path, &exists, NULL));
@@ -90,8 +95,9 @@ tally_status healthy_begin(tally_run *run)
     stored_health h = {0};
 
     if (!run->folder || run->step == 0) return TALLY_OK;
-    TALLY_TRY(tally_agree(run->crew, run->crew->rank == 0 ? read_health(run->folder, &h)
-                                                          : TALLY_OK));
+    TALLY_TRY(tally_agree(run->crew, run->crew->rank
+                                         ? TALLY_OK
+                                         : read_health(run->folder, run->config, &h)));
     TALLY_TRY(tally_broadcast(run->crew, 0, &h, sizeof h));
     o->initial = h.initial;
     o->recent = h.recent;
