@@ -1,5 +1,8 @@
+#include "run/auto/workload.h"
 #include "support/errand.h"
 #include "support/expect.h"
+
+#include <time.h>
 
 /* Nothing else takes time on these ranks: ten steps are ten naps. */
 static void expect_seconds(const char *settings, const char *comm, double seconds)
@@ -47,5 +50,42 @@ Test(nap, others_sleep)
 
     expect_ok(errand_run(&e, "self"));
     cr_assert(ge(dbl, e.rank[0].result.seconds, 0.05));
+    errand_close(&e);
+}
+
+static tally_status late_gradient(tally_objective *f, const tally_real *w,
+                                  tally_samples s, tally_real *g,
+                                  tally_listener listener, tally_score *score)
+{
+    static int calls;
+
+    (void)f, (void)w, (void)s, (void)g, (void)listener, (void)score;
+    if (++calls == 3) nanosleep(&(struct timespec){.tv_nsec = 50000000}, NULL);
+    return TALLY_OK;
+}
+
+static tally_status time_late_gradients(errand *e, tally_run *run)
+{
+    const tally_objective_ops *own = run->f->ops;
+    tally_objective_ops late = *own;
+    workload w;
+
+    (void)e;
+    late.gradient = late_gradient;
+    run->f->ops = &late;
+    expect_ok(workload_measure(run, 100, workload_rates(run), &w));
+    run->f->ops = own;
+    cr_assert(lt(dbl, w.late.excess, 0.01));
+    return TALLY_OK;
+}
+
+/* One gradient in five is late by 50 ms, which hardly lengthens a step of 1,000 s. */
+Test(nap, a_late_gradient_does_not_lengthen_the_sleep)
+{
+    errand e = {.rows = 20,
+                .settings = "trainer=lockstep:nap=1000 batch=1 steps=5",
+                .use = time_late_gradients};
+
+    expect_ok(errand_run(&e, "self"));
     errand_close(&e);
 }

@@ -94,7 +94,8 @@ static double step_seconds_of(const tally_run *run, const workload *w)
                          fmax((double)run->options->accumulate, 1));
 }
 
-/* A trial has no attack, so its delays are added to as many steps as the trial has timed. */
+/* A trial has no attack, so its delays are added to as many steps as the trial has timed.  It
+ * slows the gradient and the sleep, but not the optimizer. */
 static tally_status time_steps(const tally_run *run, step_source steps, workload *load)
 {
     if (steps.of_program)
@@ -105,8 +106,13 @@ static tally_status time_steps(const tally_run *run, step_source steps, workload
     double usual = step_seconds_of(run, load), seconds[WORKLOAD_MAX_TIMED];
 
     if (!run->attack.lies || !run->attack.ops->delay || !(usual > 0)) return TALLY_OK;
+    const double update = fmax(load->update - workload_sleep(run), 0);
+
     TALLY_TRY(tally_attack_delay_trial(run->options->attack, run->comm,
-                                       run->options->seed, usual, seconds, count));
+                                       run->options->seed, usual - update, seconds,
+                                       count));
+    for (size_t i = 0; i < count; i++)
+        seconds[i] += update;
     workload_scale(load, workload_take_times(load, seconds, count) / usual);
     return TALLY_OK;
 }

@@ -198,7 +198,7 @@ rank_rates workload_rates(const tally_run *run)
     return (rank_rates){workload_flops(run), sim_speed_of(run->comm) * typical.memory};
 }
 
-static double sleep_seconds(const tally_run *run)
+double workload_sleep(const tally_run *run)
 {
     return trainer_key(run, "nap") / sim_speed_of(run->comm);
 }
@@ -206,7 +206,7 @@ static double sleep_seconds(const tally_run *run)
 workload workload_of_steps(const tally_run *run, double gradient, double update)
 {
     const tally_config *o = run->options;
-    const double batch = (double)o->batch, sleep = fmin(sleep_seconds(run), gradient);
+    const double batch = (double)o->batch, sleep = fmin(workload_sleep(run), gradient);
     workload w = count_work(run);
     const double work = workload_step(&w, batch,
                                       o->accumulate ? (double)o->accumulate
@@ -347,14 +347,19 @@ tally_status workload_measure(const tally_run *run, double samples, rank_rates r
         w->per_flop = per_flop;
     if (run_will_cache_features(run)) cache_features(run, per_flop, w);
     TALLY_TRY(workload_add_update(w, run, rates));
-    w->update += sleep_seconds(run);
+    w->update += workload_sleep(run);
+    const double step = workload_step(w, (double)run->options->batch,
+                                      fmax((double)run->options->accumulate, 1));
+
+    if (step > 0)
+        w->late.excess *= 1 - w->update / step; /* only gradients were timed */
     return TALLY_OK;
 }
 
 tally_status workload_split(workload *w, const tally_run *run)
 {
     const tally_config *o = run->options;
-    const double batch = (double)o->batch, sleep = sleep_seconds(run);
+    const double batch = (double)o->batch, sleep = workload_sleep(run);
     const double batches =
         o->accumulate ? (double)o->accumulate : w->rows / run->workers / batch;
     __attribute__((cleanup(tally_objective_close))) tally_objective first = {0};

@@ -40,6 +40,9 @@ double workload_take_times(workload *w, double *seconds, size_t count);
 /* The FLOP/s of a simulated rank, by --trainer.flops. */
 double workload_flops(const tally_run *run);
 
+/* The seconds of --trainer.nap on this rank, which a workload counts as part of its update. */
+double workload_sleep(const tally_run *run);
+
 /* The rates of this rank under the modeled clock; infinite if only gradients take time. */
 rank_rates workload_rates(const tally_run *run);
 

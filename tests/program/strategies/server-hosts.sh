@@ -111,4 +111,12 @@ for strategy in async auto; do
 done
 plan "${jitter[@]}" --strategy auto --seed 2 --attack straggler:ranks=all,factor=1000,chance=0.001
 ! grep -q "varying speed" "$work/dry" || fail "the planner knows delays that no trial has shown"
+
+# A straggler does not slow the optimizer, which takes most of this step.
+for strategy in async auto; do
+    small=(--data digits --model mlp:hidden=256x256 --batch-size 1 --steps 40 --hosts 2 --ranks 2 --link "100gbit,1us,rdma"
+        --strategy "$strategy" --attack "straggler:ranks=all,factor=10")
+    train "${small[@]}"
+    is_predicted "${small[@]}"
+done
 finish
