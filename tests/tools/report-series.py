@@ -135,6 +135,12 @@ def check_options() -> None:
     assert {row["runs"] for row in table(f"keys/{plot}")} == {"1"}
 
 
+def check_scaled() -> None:
+    assert points("scaled/speedup", "ranks") == {"allreduce (hyperparameters vary)": [1, 2, 4], "--batch-size 8": [2, 4],
+                                                 "--strategy vote (hyperparameters vary)": [2, 4]}
+    assert all(len(ranks) == 1 for ranks in points("unscaled/speedup", "ranks").values())
+
+
 def check_spike() -> None:
     heights = [float(y) for y in re.findall(r",([\d.]+)", lines("long/loss-steps")["run"].attrib["d"])]
     assert len(heights) < 1000 and min(heights) < heights[0] - 10, (len(heights), min(heights), heights[0])
@@ -145,4 +151,5 @@ check_bits()
 check_hosts()
 check_grid()
 check_options()
+check_scaled()
 check_spike()

@@ -46,6 +46,18 @@ for hosts in 1 2 4; do
         train "nets/$link-$hosts" --hosts $hosts --steps 12 --link $link
     done
 done
+# Hyperparameters are scaled by hand, with two seeds, beside a line that keeps them.
+for hosts in 1 2 4; do
+    for seed in 1 2; do
+        train "scaled/plain$hosts-$seed" --hosts $hosts --steps 12 --batch-size $((64 / hosts)) --lr 0.0$hosts --seed $seed
+    done
+    [ $hosts = 1 ] && continue
+    train "scaled/vote$hosts" --hosts $hosts --steps 12 --strategy vote --lr 0.00$hosts
+    train "scaled/fixed$hosts" --hosts $hosts --steps 12 --batch-size 8
+    for rate in 1 2; do
+        train "unscaled/$hosts-$rate" --hosts $hosts --steps 12 --lr 0.0$hosts$rate
+    done
+done
 mkdir jitter
 cp -r grid/*j jitter
 # Cells are missing, and options are spelled in several ways.
@@ -75,7 +87,7 @@ done
 train long/run --steps 1500 --log-every 1
 sed -i -E '/^\{"step":701,"name":"train\/current_loss"/s/"value":[^}]*/"value":9.0/' long/run/metrics.jsonl
 
-for runs in attacks bits hosts teams batches links old long grid jitter nets cells keys; do
+for runs in attacks bits hosts teams batches links old long grid jitter nets cells keys scaled unscaled; do
     "$TALLY" report $runs --plots "plots/$runs" -o $runs.md 2>err || fail "$runs: $(cat err)"
 done
 python3 -B "$here/report-series.py" || fail "the series"

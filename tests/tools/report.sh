@@ -169,9 +169,8 @@ shown = {int(row["staleness"]): row["pushes"] for row in cells(tables["Pushes by
 assert shown == {int(k.split("/")[2]): v for k, v in entries.items() if k.startswith("server/staleness/")}
 
 # Scaling: sums on 2 and 4 ranks, of 32 samples each; nothing else differs in its ranks.
-# They have different learning rates, so each is a series.
 speeds = {}
-for row in sorted(cells(tables["Throughput by number of ranks"]), key=lambda row: row["ranks"]):
+for row in cells(tables["Throughput by number of ranks"]):
     *_, last = read(row["run"])
     manifest = json.load(open(f"{row['run']}/manifest.json"))
     speeds[row["run"]] = 32 * manifest["ranks"] * max(read(row["run"])[0]) / last["train/seconds"]
@@ -295,7 +294,7 @@ for run in "sums", "shared-out":
     lines = [json.loads(line) for line in open(f"{run}/metrics.jsonl")]
     last = [line for line in lines if line["name"] == "train/seconds"][-1]
     seconds.append(last["value"] / last["step"])
-row = re.search(r'<th scope="row">shared-out</th><td>[^<]*--batch-size 16[^<]*</td>.*?</tr>', strong, re.S)[0]
+row = re.search(r'<th scope="row">shared-out</th><td>[^<]*\(hyperparameters vary\)</td>.*?</tr>', strong, re.S)[0]
 ranks, _, samples, _, speed, speedup, efficiency = map(float, re.findall(r'data value="([^"]*)"', row))
 assert (ranks, samples) == (4, 64) and math.isclose(speed, 64 / seconds[1]), row
 assert math.isclose(speedup, seconds[0] / seconds[1]) and math.isclose(efficiency, speedup / 2), row

@@ -264,7 +264,7 @@ tally_status report_page_write(report_page *p)
 
     TALLY_TRY(list_metrics(p));
     p->by_ranks = report_sweep_of(
-        p, json_object_get(p->varied, "hosts") ? "hosts" : "ranks-per-host");
+        p, json_object_get(p->varied, "hosts") ? "hosts" : "ranks-per-host", true);
     write_title(p);
     write_contents(p);
     if (!is_html(p) && report_draws(p)) TALLY_TRY(write_curves(p));

@@ -4,9 +4,10 @@
  *     speed-up(n)   = speed(n) / speed(b)    b: the ranks of the base
  *     efficiency(n) = b speed-up(n) / n
  *
- * The lines are those of the plots against hosts.  The base is the same model, data and attack on one host
- * with an ordinary optimizer, or else the fewest ranks.  Several runs of it count by their mean.  A step
- * over all rows cannot be compared with a batch, so then the speed-up is that of the whole training.
+ * The lines are those of the plots against hosts, with points joined whose hyperparameters follow the hosts.
+ * The base is the same model, data and attack on one host with an ordinary optimizer, or else the fewest
+ * ranks.  Several runs of it count by their mean.
+ * A step over all rows cannot be compared with a batch, so then the speed-up is that of the whole training.
  * The first step takes many times as long as others, so a run of a few has no speed. */
 
 #include "run/config/micro_batches.h"

@@ -39,7 +39,8 @@ const char *report_omitted(report_page *p, report_set runs, const char *reason);
 
 /* ---- sweep.c ---- */
 
-report_sweep report_sweep_of(report_page *p, const char *option);
+/* joins: runs whose batch size or learning rate changes with the hosts form one line. */
+report_sweep report_sweep_of(report_page *p, const char *option, bool joins);
 
 /* Sets the points of s: for each value of by[run] among the runs, the means of x[run] and y[run], and
  * the range of the latter.  A run whose `by` or y is NAN is skipped. */

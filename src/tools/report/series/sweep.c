@@ -91,9 +91,37 @@ static double category_of(report_page *p, report_sweep *s, const report_run *r)
     return (double)i;
 }
 
+/* A scaling study may set these by hand for each number of hosts. */
+#define SCALED_OPTIONS                                                                 \
+    "hosts ranks-per-host batch accumulate global_batch rate schedule warmup epochs steps"
+
+static bool has_two_points(const report_sweep *s, report_set runs)
+{
+    for (report_set rest = runs; rest; rest &= rest - 1)
+        if (fabs(s->x[report_first(rest)] - s->x[report_first(runs)]) > 0) return true;
+    return false;
+}
+
+/* The line of run k.  If that is a single point, it joins the other single points that differ only in
+ * SCALED_OPTIONS, unless two series would share a value. */
+static report_set join_points(const report_page *p, const report_sweep *s, size_t k)
+{
+    const report_set own = report_runs_like(p, k, s->option);
+    report_set runs = report_runs_like(p, k, SCALED_OPTIONS);
+
+    for (size_t i = 0; i < p->count; i++)
+        if (runs >> i & 1 && has_two_points(s, report_runs_like(p, i, s->option)))
+            runs &= ~report_only(i);
+    for (size_t i = 0; i < p->count; i++)
+        for (report_set rest = runs & ~p->series[i]; rest; rest &= rest - 1)
+            if (runs >> i & 1 && !(fabs(s->x[report_first(rest)] - s->x[i]) > 0))
+                return own;
+    return runs >> k & 1 ? runs : own;
+}
+
 /* A run with the lowest value, such as one host or no attacker, may belong to several lines, so the
  * others begin theirs first. */
-static void find_lines(const report_page *p, report_sweep *s)
+static void find_lines(const report_page *p, report_sweep *s, bool joins)
 {
     const bool is_hosts = strcmp(s->option, "hosts") == 0;
     report_set references = 0, taken = 0;
@@ -108,7 +136,8 @@ static void find_lines(const report_page *p, report_sweep *s)
         const size_t k = i % p->count;
 
         if ((taken | references) >> k & 1 || (i == k && s->x[k] <= lowest)) continue;
-        const report_set line = report_runs_like(p, k, s->option);
+        const report_set line =
+            joins ? join_points(p, s, k) : report_runs_like(p, k, s->option);
 
         for (size_t other = 0; other < p->count; other++)
             s->score += line >> other & 1 && fabs(s->x[other] - s->x[k]) > 0;
@@ -126,8 +155,13 @@ static void find_lines(const report_page *p, report_sweep *s)
 static const char *name_line(report_page *p, const report_sweep *s, size_t i)
 {
     const size_t k = s->lines[i].typical;
-    const char *words = p->are_related ? report_words_of(p, k, s->option) : p->label[k];
+    const bool is_joined = s->lines[i].runs & ~report_runs_like(p, k, s->option);
+    const char *except = is_joined ? SCALED_OPTIONS : s->option,
+               *words = p->are_related ? report_words_of(p, k, except) : p->label[k];
 
+    if (is_joined)
+        return report_format(p, "%s (hyperparameters vary)",
+                             *words ? words : report_method(p, &p->runs[k]));
     if (i >= s->line_count && !isnan(s->x[k]))
         return report_format(p, "one host%s%s", *words ? ", " : "", words);
     if (*words) return words;
@@ -135,7 +169,7 @@ static const char *name_line(report_page *p, const report_sweep *s, size_t i)
     return s->is_numeric ? report_method(p, &p->runs[k]) : "all runs";
 }
 
-report_sweep report_sweep_of(report_page *p, const char *option)
+report_sweep report_sweep_of(report_page *p, const char *option, bool joins)
 {
     report_sweep s = {option, .is_numeric = true};
 
@@ -143,7 +177,7 @@ report_sweep report_sweep_of(report_page *p, const char *option)
         s.is_numeric &= read_number(&p->runs[k], option, &s.x[k]);
     for (size_t k = 0; k < p->count && !s.is_numeric; k++)
         s.x[k] = category_of(p, &s, &p->runs[k]);
-    find_lines(p, &s);
+    find_lines(p, &s, joins);
     report_choose_styles(p, s.lines, s.count);
     for (size_t i = 0; i < s.count; i++)
         s.lines[i].name = name_line(p, &s, i);
@@ -265,7 +299,7 @@ tally_status report_draw_sweep(report_page *p)
     if (!p->are_related) return TALLY_OK;
     json_object_foreach(p->varied, name, value)
     {
-        const report_sweep s = report_sweep_of(p, name);
+        const report_sweep s = report_sweep_of(p, name, false);
 
         if (s.score > best.score) best = s;
     }
