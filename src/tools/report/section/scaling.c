@@ -20,10 +20,8 @@
 
 enum { STEPS_LEAST = 10 };
 
-/* What does not change how long a step takes may differ between a line and its base. */
-#define FREE_OPTIONS                                                                            \
-    "hosts ranks ranks-per-host rate rate_scaling rate_reference schedule epochs steps warmup " \
-    "validate patience validate_every census replica_every resync start"
+/* These may differ between a line and its base. */
+#define FREE_OPTIONS REPORT_FREE_OPTIONS " ranks"
 
 typedef struct scaling {
     const report_page *page;

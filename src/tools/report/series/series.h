@@ -39,6 +39,11 @@ const char *report_omitted(report_page *p, report_set runs, const char *reason);
 
 /* ---- sweep.c ---- */
 
+/* The hosts, and the options that do not change how long a step takes. */
+#define REPORT_FREE_OPTIONS                                                               \
+    "hosts ranks-per-host rate rate_scaling rate_reference schedule epochs steps warmup " \
+    "validate patience validate_every census replica_every resync start"
+
 /* joins: runs whose batch size or learning rate changes with the hosts form one line. */
 report_sweep report_sweep_of(report_page *p, const char *option, bool joins);
 

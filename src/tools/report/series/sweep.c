@@ -92,8 +92,7 @@ static double category_of(report_page *p, report_sweep *s, const report_run *r)
 }
 
 /* A scaling study may set these by hand for each number of hosts. */
-#define SCALED_OPTIONS                                                                 \
-    "hosts ranks-per-host batch accumulate global_batch rate schedule warmup epochs steps"
+#define SCALED_OPTIONS REPORT_FREE_OPTIONS " batch accumulate global_batch"
 
 static bool has_two_points(const report_sweep *s, report_set runs)
 {
