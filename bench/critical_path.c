@@ -219,10 +219,11 @@ double __wrap_sim_cpu_lap(double cost)
     return seconds;
 }
 
-sim_message_cost __wrap_sim_cpu_message_cost(const sim *options, int from, int to,
-                                             size_t bytes)
+sim_message_cost __wrap_sim_cpu_message_cost(const sim *options, bool uses_tcp,
+                                             int from, int to, size_t bytes)
 {
-    const sim_message_cost cost = __real_sim_cpu_message_cost(options, from, to, bytes);
+    const sim_message_cost cost =
+        __real_sim_cpu_message_cost(options, uses_tcp, from, to, bytes);
     entry *e = entry_of("TCP");
 
     e->work = e->serial = e->path += cost.fixed + cost.copy;
