@@ -256,7 +256,8 @@ tally_status tally_policy_save(tally_run *run)
     const char *what = run->folder ? "checkpoint" : "check weights";
     double begin = tally_trace_enter(run->comm);
     double start = tally_now(run->comm);
-    tally_status status = run_usage_interrupt(run, COMM_CHECKPOINTS, write_checkpoint);
+    tally_status status = run_usage_interrupt(
+        run, run->folder ? COMM_CHECKPOINTS : COMM_EVALUATION, write_checkpoint);
 
     tally_trace_leave(run->comm, what, begin);
     if (status || !run->folder) return status;

@@ -32,6 +32,13 @@ train --model mlp:hidden=16 --steps 60 --mix streaming:every=5,fragments=1,overl
     --comm sim:ranks=2,alpha=0,beta=1.033e-4 --checkpoint-every 1
 awk -v s="$(nested seconds <out)" 'BEGIN { exit !(s >= 6) }' || fail "transfers hide in checkpoints: $(nested seconds <out) s"
 
+# ---- a run that saves nothing collects its weights only to score them ----
+
+train --model mlp:hidden=16x16 --strategy pdadmm --hosts 3
+[[ $(nested traffic sent checkpoints <out) == 0 ]] || fail "checkpoints without --output: $(nested traffic sent <out)"
+train --model mlp:hidden=16x16 --strategy pdadmm --hosts 3 --output layers
+(($(nested traffic sent checkpoints <out) > 0)) || fail "no checkpoints with --output: $(nested traffic sent <out)"
+
 # ---- every trainer is charged for its computation ----
 
 for method in --strategy={allreduce,async,pdadmm,dladmm,mdlam,altmin,layerwise} --trainer={hogwild,policy}; do

@@ -51,7 +51,7 @@ train --model softmax --epochs 5 --recipe fixed --comm sim:ranks=2,alpha=0.02 --
 
 train --model softmax --epochs 60 --strategy sparseloco --comm sim:ranks=4,alpha=0.02 >checks.json
 within 0.1 "$(nested time total <checks.json)" \
-    "$(awk "BEGIN { print $(nested time total <checks.json) - $(nested time checkpoints <checks.json) }")" ||
+    "$(awk "BEGIN { print $(nested time total <checks.json) - $(nested time evaluation <checks.json) - $(nested time checkpoints <checks.json) }")" ||
     fail "the checks take too much simulated time: $(nested time <checks.json)"
 
 # ---- texts are divided by their tokens ----
