@@ -22,7 +22,7 @@ grep -q "pdadmm: from .* at 4\." "$work/page.html" || fail "the page has no plot
 grep -qE "^hosts .* efficiency +idle" "$work/out" || fail "the header has changed: $(<"$work/out")"
 
 # ---- every speedup is over one host with backpropagation, and the last sentence names the best ----
-tail -n 1 "$work/out" | grep -qE '^Fastest is [a-z]+: speedup [0-9.]+ on 4 hosts, if .* 20 ms \(see --compute\)' ||
+tail -n 1 "$work/out" | grep -qE '^Fastest is [a-z]+: speedup [0-9.]+ on 4 hosts, if a batch of 8 takes 20 ms \(see --compute\)' ||
     fail "no conclusion: $(<"$work/out")"
 shared=(predict "${job[@]}" "${core[@]}" --hosts "1,4" --ranks-per-host 2 --link "10gbit,25us")
 holds "rows[0]['speedup'] == 1 and all(near(x['speedup'] * x['step_ms'], x['hosts'] * rows[0]['step_ms'])

@@ -68,8 +68,8 @@ json_t *bench_conclusion(const bench_predictor *b)
     char time[CLI_QUANTITY_MOST], basis[96];
 
     if (!(s->samples / b->one_host > 0)) return NULL;
-    snprintf(basis, sizeof basis, "a step computes for %s (see --compute)",
-             cli_words_seconds(b->plan.compute, time));
+    snprintf(basis, sizeof basis, "a batch of %.0f takes %s (see --compute)",
+             b->plan.batch, cli_words_seconds(b->plan.compute, time));
     return json_sprintf(
         "Fastest is %s: %sspeedup %s on %d %s%s, if %s.", s->name,
         s->samples > b->one_host ? "" : "no gain, ",
