@@ -16,7 +16,7 @@ static const char usage[] =
     "breakdown by run and rank; scaling; bytes by tensor and link; staleness; options and\n"
     "command lines.\n\n"
     "Runs that differ only in the seed are one series, drawn as their mean and range; NAME-range.csv\n"
-    "has these. If runs vary an option, final-accuracy, final-time and final-bytes plot against it.\n\n"
+    "has these. Plots such as final-accuracy-hosts show the results against an option that varies.\n\n"
     "Without --output the file is report.html, which is also sent to a pipe. Markdown goes to\n"
     "standard output, and so does HTML if that is redirected to a file.\n\n"
     "--plots DIR, or -o DIR/, writes each plot as a standalone SVG and its data as CSV. It replaces\n"

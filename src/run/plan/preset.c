@@ -76,7 +76,7 @@ size_t plan_describe_preset(const tally_about *strategy,
 const char *plan_note_on_defaults(const tally_about *member)
 {
     if (tally_provides(member, NULL, "parallel_admm"))
-        return "The defaults are those of --recipe fixed; tally info strategy pdadmm has the derived ones.";
+        return "The defaults are those of --recipe fixed; tally train --dry-run shows the derived ones.";
     if (tally_provides(member, NULL, "derived_rate"))
         return "The defaults are those of --recipe fixed; tally train derives the learning rate and adapts the keys.";
     return NULL;
