@@ -42,11 +42,19 @@
  *     rule, rate, codec, mix   optimizer, learning rate, compressor, model averaging
  *     net, source, row         network, data set, sample
  *     slope, curve             gradient or directional derivative, Hessian-vector product
- *     most, room, span         maximum, workspace, slice of the flat weight vector
+ *     most, _MOST, room        maximum, _MAX, workspace or capacity
+ *     span                     slice of the flat weight vector
  *     sentence, note           error or other message, status of a received message
  *     about, brings            a component's description, its requirements and defaults
  *     ops, inner, state        its functions, its private data, what checkpoints store
  *     liar, lie, tamper        Byzantine rank, alter the gradient, corrupt the message
+ *     tale, crew               server statistics, communicator of the ranks that hold weights
+ *     bill, tell               byte count, visit each message or notify
+ *     spend, nap, say          charge simulated time, sleep, log or send
+ *     ragged, cramped          has lost ranks, short of shared memory
+ *     patience, census         stall timeout, check for values that are not finite
+ *     apart, breathe           with local steps, progress callback
+ *     ticket, passage          batch assignment, string view
  *
  * The fields of tally_config have the flags' older names, which remain as aliases. */
 
