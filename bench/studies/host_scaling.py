@@ -32,7 +32,8 @@ def train(a: argparse.Namespace, condition: str, method: str, hosts: int, seed: 
         options = f"{JOB} --hosts {hosts} {METHODS[method]} {CONDITIONS[condition]} --seed {seed}"
         result = study.train(a.tally, "--data", a.data, *options.split(), "--output", run)
         summary.write_text(json.dumps(result))
-    return json.loads(summary.read_text())
+    # The plots' time ends with the last step, whereas that of a server's summary includes its final checkpoint.
+    return json.loads(summary.read_text()) | {"seconds": study.metric(run, "train/seconds")[-1][1]}
 
 
 def seconds(runs: list[Any]) -> float:
