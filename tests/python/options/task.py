@@ -16,8 +16,8 @@ strategy = None
 
 
 def rate():
-    """Of SGD.  On this data most votes of two groups are ties, which change nothing."""
-    return 0.6 if strategy == "vote" else 0.2
+    """Of SGD.  The vote's result has a larger norm than the mean, so clipping shortens its steps more."""
+    return 0.3 if strategy == "vote" else 0.2
 
 
 class Net(nn.Module):
