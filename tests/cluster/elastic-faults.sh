@@ -120,6 +120,10 @@ END
 
 other_kernels() {
     grep -qw avx2 /proc/cpuinfo || return 0
+    if [ -n "${OPENBLAS_CORETYPE:-}" ]; then
+        skip_part "other_kernels: OPENBLAS_CORETYPE is set, and tally launch gives it to every host"
+        return
+    fi
     write_other_ssh
     training=(--data digits --model mlp:hidden=64 --batch-size 8 --schedule constant --strategy powersgd
         --reproducible=false)
