@@ -9,7 +9,7 @@ python3 - <<'PYTHON'
 import random
 random.seed(1)
 user, item = ([random.gauss(0, 1) for _ in range(600)] for _ in range(2))
-for name, rows in ("table", 100000), ("test", 10000):
+for name, rows in ("table", 400000), ("test", 10000):
     with open(f"{name}.csv", "w") as file:
         file.write("user,item,price,bought\n")
         for _ in range(rows):
@@ -29,8 +29,9 @@ done
 python3 "$source/tests/cluster/time_slices.py" "${slices[@]}" &
 disown
 
+# Even on a fast CPU, a worker's batch must outlast the longest time slice.
 training=(train --data table.csv --data.test test.csv --label bought --model mlp:hidden=16x384x384 --threads 1
-    --global-batch-size 1024 --epochs 3 --validate 0 --json)
+    --global-batch-size 4096 --epochs 3 --validate 0 --json)
 alice tally "${training[@]}" --quiet >"$work/alone" || fail "one host"
 
 list() { printf '%s slots=1\n' "$@" >$home/listed.new && mv $home/listed.new $home/listed; }
@@ -63,7 +64,7 @@ print(f"{strategy}: accuracy {result['test_accuracy']:.4f}, on one host {alone['
 assert "sparse=true" in result["options"]["model"], result["options"]["model"]
 assert result["steps"] == alone["steps"]
 assert result["test_accuracy"] >= alone["test_accuracy"] - 0.01
-assert name == "server/pushes" or sum(counts) == 1024
+assert name == "server/pushes" or sum(counts) == 4096
 # The optimizer and the messages take equal CPU time on all hosts, which leaves less to the slow ones.
 for new in 3, 4:
     assert 0.7 < counts[new] / sum(counts) / (speeds[new] / sum(speeds)) < 1.3
