@@ -320,8 +320,8 @@ tally_status bench_predict(cli_failure *failure, int count, char *const *words)
                                 .value = "X",
                                 .unaliased = true,
                                 .help =
-             "seconds of a step of --batch-size on one rank; with --link they are modeled from --threads,"
-             " and without it or with --comm.clock cpu they are measured on this machine"                                                           },
+             "seconds of a step of --batch-size x --accumulate on one rank; with --link they are modeled from"
+             " --threads, and without it or with --comm.clock cpu they are measured on this machine"                                                },
         {"products",        &j.product_words,          NULL,               "X",           "the same as --matmul"             },
         {"matmul",          &j.product_words,          NULL,               "X",
                                 "matmul GFLOP/s of a target rank (as --compute)"                                                                    },
