@@ -105,7 +105,7 @@ def cells(table):
                for h, c in zip(heads, row)}
 
 checked = 0
-renamed = {"seconds": "train/seconds", "gradient bytes sent by all ranks": "all bytes"}
+renamed = {"seconds": "train/seconds", "bytes sent by all ranks": "all bytes"}
 commands = dict(zip(("sums", "votes", "served"), (words(n) for n in root.iter("code"))))
 for run in commands:
     rows, entries, last = read(run)
@@ -137,7 +137,7 @@ for run in commands:
     assert summary["ranks"] == manifest["ranks"] and summary["steps"] == max(rows)
     assert summary["training loss"] == final["train/current_loss"]
     assert summary["test accuracy"] == final["test/accuracy"]
-    assert summary["seconds"] == last["train/seconds"] and summary["gradient bytes sent by all ranks"] == sent
+    assert summary["seconds"] == last["train/seconds"] and summary["bytes sent by all ranks"] == sent
     assert math.isclose(summary["bytes/step"], sent / max(rows))
     tensors = list(cells(tables[f"Tensors of {run}"]))
     assert sum(t["weights"] for t in tensors) == manifest["weights"]

@@ -50,7 +50,9 @@ typedef struct report_sweep {
     size_t score; /* 0: no line has two points */
 } report_sweep;
 
-#define REPORT_TRAFFIC "gradient bytes sent by all ranks"
+#define REPORT_TRAFFIC_COLUMN                                                          \
+    "bytes sent by all ranks" /* programs select the column by this name */
+#define REPORT_TRAFFIC "gradient " REPORT_TRAFFIC_COLUMN
 #define REPORT_TRAFFIC_NOTE                                                            \
     "Bytes are those of the training steps, without control messages, evaluation, checkpoints and setup."
 

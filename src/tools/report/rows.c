@@ -66,7 +66,7 @@ static void write_body(report_sheet *s, const rows *t, size_t stride, size_t las
 static void write_table(report_page *p, size_t k, const report_chart *chart)
 {
     rows t = choose(&p->runs[k], chart);
-    const char *heads[HEADS_MOST] = {"#step", "#seconds", ("#" REPORT_TRAFFIC)};
+    const char *heads[HEADS_MOST] = {"#step", "#seconds", ("#" REPORT_TRAFFIC_COLUMN)};
     const char *caption = report_format(p, "%s of %s", chart->title, p->label[k]);
     size_t all = 0, last = 0;
 

@@ -165,7 +165,7 @@ static void write_table(report_page *p)
                                         "clock",
                                         "#seconds",
                                         "#mean ms/step",
-                                        ("#" REPORT_TRAFFIC),
+                                        ("#" REPORT_TRAFFIC_COLUMN),
                                         "#bytes/step"};
 
     sheet_table_begin(&p->sheet, false, "Results", sizeof heads / sizeof *heads, heads);
