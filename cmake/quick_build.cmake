@@ -12,7 +12,7 @@ endif()
 
 # Moves the files that need no optimization from `sources` to `unoptimized_sources`.
 function(tally_split_unoptimized)
-  tally_sources(files tools run comm/monitor comm/process_group comm/recovery data/augment data/image/decode
+  tally_sources(files tools run comm/monitor comm/process_group data/augment data/image/decode
     data/labeled model/arch model/pretrained model/stage model/tuning optim/estimator optim/prox optim/search
     parallel/attack parallel/partition train/local train/pipeline train/probe train/server train/task)
   list(FILTER files EXCLUDE REGEX "^src/run/(config|checkpoint)/") # fuzzed

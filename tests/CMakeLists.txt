@@ -126,8 +126,8 @@ endif()
 # ---- comm ----
 tally_test(comm comm/comm.c comm/transport/mpi/launcher.c comm/transport/mpi/settings.c comm/transport/self.c comm/transport/sim/sim.c comm/collective/sum.c comm/collective/reduce.c
   comm/collective/butterfly.c comm/collective/congestion.c comm/collective/merge.c comm/collective/records.c comm/measurement.c comm/collective/choice.c comm/collective/sharded.c comm/collective/alltoall.c comm/task.c comm/tags.c comm/nodes.c comm/usage.c
-  comm/transport/mpi/slice.c comm/recovery/snapshot_store.c comm/monitor/trail.c comm/monitor/trace.c comm/monitor/survey.c comm/monitor/datagram.c
-  comm/polling.c comm/transport/mpi/transport.c comm/recovery/failure_detector.c comm/recovery/membership.c IN double nompi)
+  comm/transport/mpi/slice.c comm/monitor/trail.c comm/monitor/trace.c comm/monitor/survey.c comm/monitor/datagram.c
+  comm/polling.c comm/transport/mpi/transport.c IN double nompi)
 set_property(SOURCE comm/comm.c PROPERTY COMPILE_DEFINITIONS TEST_HAS_MPI=$<BOOL:${MPI_C_FOUND}>)
 tally_test(stall_detector comm/monitor/stall_detector.c)
 tally_test(process_group comm/process_group/process_group.c comm/collective/route.c IN double nompi)

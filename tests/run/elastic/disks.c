@@ -2,7 +2,7 @@
 
 #include "run/elastic/disks.h"
 
-#include "comm/recovery/second_copy.h"
+#include "run/elastic/second_copy.h"
 #include "support/expect.h"
 
 #include <stdlib.h>

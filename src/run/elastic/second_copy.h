@@ -1,7 +1,7 @@
 /* second_copy.h — which member keeps the second copy of another member's state. */
 
-#ifndef TALLY_COMM_RECOVERY_SECOND_COPY_H
-#define TALLY_COMM_RECOVERY_SECOND_COPY_H
+#ifndef TALLY_RUN_ELASTIC_SECOND_COPY_H
+#define TALLY_RUN_ELASTIC_SECOND_COPY_H
 
 #include "tally/status.h"
 
