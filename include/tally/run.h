@@ -77,8 +77,7 @@ typedef struct tally_config {
     int sampling;         /* 0: by permuted epochs, 1: each step anew */
     char *batch_schedule; /* a schedule: where it falls, steps take more samples */
     uint64_t ranks;       /* that learn, shared out over the processes; 0: one each */
-    uint64_t guard;       /* steps between copies of what a lost process would take with
-                          it; 0: never */
+    uint64_t guard;       /* --snapshot-every; needs `tally launch`.  0: never */
     char *probe;          /* what is measured of the loss around the weights; "none" */
     char *adversary;      /* what moves samples against the model; "none": nothing */
     char *game;           /* whose players trainer game trains */
@@ -319,7 +318,6 @@ struct tally_run {
     bool sourceless;             /* set by the trainer's roles: it reads no data */
     struct tally_probes *probes; /* NULL: none */
     struct tally_adversary *adversary; /* NULL: none */
-    struct tally_guard *guard;         /* NULL: none */
     struct run_internals *internals;   /* private to the library */
 };
 
