@@ -6,7 +6,7 @@ hostile='<script>alert("x")</script>&|@0@`id`'
 
 # edit_manifest RUN SED: its manifest, altered and of format 1, which has no checksum.
 edit_manifest() {
-    sed -i -e "$2" -e 's/"tally run 2"/"tally run 1"/' -e 's/^  "manifest": .*/  "edited": true/' "$1/manifest.json"
+    sed -i -e "$2" -e 's/"tally run 3"/"tally run 1"/' -e 's/^  "manifest": .*/  "edited": true/' "$1/manifest.json"
 }
 
 make_runs() {

@@ -2,6 +2,7 @@
  *
  *     format 1    {"format": "tally run 1", ..., "options": {...}}
  *     format 2    adds "run", the id in its checkpoints, and a checksum (checked_json.h)
+ *     format 3    no missing key selects other rules; migrate.h converts the formats before it
  *
  * Every checkpoint's own manifest holds a copy of the description, as "run".  A new key
  * needs no new format if a reader that ignores it stays correct. */
@@ -16,7 +17,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum { TALLY_RUN_FORMAT = 2 }; /* the one that is written */
+enum { TALLY_RUN_FORMAT = 3 }; /* the one that is written */
+
+#define TALLY_RUN_FORMAT_NAME "tally run 3"
+
+/* "tally run 3" gives 3; anything else gives 0. */
+unsigned long tally_description_format(const json_t *json);
 
 /* Parses NUL-terminated text; the caller owns the result.  Checks the checksum, the
  * format and that "options" is an object.  path is used in error messages.  Returns

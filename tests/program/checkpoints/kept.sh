@@ -18,7 +18,7 @@ for folder in "$(dirname "$0")"/kept/*/; do
     "$TALLY" report "$work/$format" -o "$work/page.html" 2>"$work/err" || fail "report of format $format: $(cat "$work/err")"
     "$TALLY" train --resume "$work/$format" --steps 40 --quiet --json >"$work/out" 2>"$work/err" || fail "format $format: $(cat "$work/err")"
     near "$(field test_loss <"$work/out")" "$at_40" || fail "format $format goes on to $(field test_loss <"$work/out"), expected $at_40"
-    grep -q '"format": "tally run 2"' "$work/$format/manifest.json" || fail "format $format was not renewed"
+    grep -q '"format": "tally run 3"' "$work/$format/manifest.json" || fail "format $format was not renewed"
 done
 
 # Release 0.4.0 kept other state of these two mixes.  They were stopped inside a round, and go on.

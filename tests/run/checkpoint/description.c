@@ -41,12 +41,12 @@ Test(description, format_1_still_opens)
 Test(description, invalid_text_gets_an_error_message)
 {
     expect_fail(parse("{"), FORMAT, "a:1: invalid JSON");
-    expect_fail(parse("[]"), FORMAT, "a: \"format\" is missing, not \"tally run 2\"");
+    expect_fail(parse("[]"), FORMAT, "a: \"format\" is missing, not \"tally run 3\"");
     expect_fail(parse("{\"format\": \"tally run 1\"}"), FORMAT,
                 "\"options\" is not an object");
     expect_fail(parse("{\"format\": \"tally run 9\", \"options\": {}}"), FORMAT,
                 "is tally run 9, from a newer Tally; this one reads up to "
-                "\"tally run 2\"");
+                "\"tally run 3\"");
 }
 
 Test(description, a_newer_format_is_named_though_its_checksum_matches)
@@ -57,12 +57,12 @@ Test(description, a_newer_format_is_named_though_its_checksum_matches)
     free(text);
 }
 
-/* Every flipped bit is detected, except in the format's digit, where 2 may become 3. */
-Test(description, every_flipped_bit_and_every_cut_of_format_2_is_found)
+/* Every flipped bit is detected, except in the format's digit, where 3 may become 7. */
+Test(description, every_flipped_bit_and_every_cut_of_format_3_is_found)
 {
-    char *text = with_checksum("tally run 2");
+    char *text = with_checksum("tally run 3");
     size_t n = strlen(text);
-    char *digit = strstr(text, "run 2") + 4;
+    char *digit = strstr(text, "run 3") + 4;
 
     expect_ok(parse(text));
     for (size_t i = 0; i < 8 * n; i++) {
@@ -77,7 +77,7 @@ Test(description, every_flipped_bit_and_every_cut_of_format_2_is_found)
         cr_assert(status != TALLY_OK);
         *at = right;
     }
-    while (n > strlen("{\n  \"format\": \"tally run 2")) {
+    while (n > strlen("{\n  \"format\": \"tally run 3")) {
         text[--n] = '\0';
         expect_fail(parse(text), CORRUPT, "a is corrupt");
     }
