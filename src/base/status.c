@@ -2,6 +2,7 @@
 
 #include "base/status.h"
 
+#include "base/cause.h"
 #include "base/printable.h"
 
 #include <stdarg.h>
@@ -34,6 +35,7 @@ tally_status tally_fail(tally_status status, const char *file, int line,
     memcpy(error.sentence, sentence, sizeof sentence);
     error.trace[0] = '\0';
     error.agreed = false;
+    error.cause = TALLY_CAUSE_NONE;
     add_place(file, line, function);
     return status;
 }
@@ -69,6 +71,17 @@ bool tally_error_agreed(void)
     return error.agreed;
 }
 
+tally_status tally_error_set_cause(tally_status status, tally_cause cause)
+{
+    if (status) error.cause = (int)cause;
+    return status;
+}
+
+tally_cause tally_error_cause(void)
+{
+    return (tally_cause)error.cause;
+}
+
 const char *tally_error_sentence(void)
 {
     return error.sentence;
@@ -83,6 +96,7 @@ void tally_error_clear(void)
 {
     error.sentence[0] = error.trace[0] = '\0';
     error.agreed = false;
+    error.cause = TALLY_CAUSE_NONE;
 }
 
 const char *tally_status_name(tally_status status)

@@ -14,6 +14,7 @@ typedef struct tally_error {
     char sentence[TALLY_SENTENCE_MOST];
     char trace[TALLY_TRACE_MOST];
     bool agreed;
+    int cause; /* a tally_cause of base/cause.h */
 } tally_error;
 
 /* Carries a failure over others that follow it, or from one thread to another. */

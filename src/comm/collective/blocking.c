@@ -10,6 +10,7 @@
 #include "comm/collective/blocking.h"
 
 #include "base/allocation.h"
+#include "base/cause.h"
 #include "comm/collective/records/delta.h"
 #include "comm/collective/records/fold.h"
 #include "comm/comm.h"
@@ -258,17 +259,21 @@ static tally_status find_worst(tally_comm *c, tally_status mine, int *rank,
 
 static tally_status spread_sentence(tally_comm *c, int rank, tally_status worst)
 {
-    char sentence[TALLY_SENTENCE_MOST] = "";
+    struct {
+        char sentence[TALLY_SENTENCE_MOST];
+        tally_cause cause;
+    } e = {.cause = tally_error_cause()};
+
     bool plain = c->size == 1 || tally_error_agreed(); /* it names its rank already */
 
     if (c->rank == rank && plain)
-        snprintf(sentence, sizeof sentence, "%s", tally_error_sentence());
+        snprintf(e.sentence, sizeof e.sentence, "%s", tally_error_sentence());
     else if (c->rank == rank)
-        snprintf(sentence, sizeof sentence, "rank %d: %.*s", rank,
+        snprintf(e.sentence, sizeof e.sentence, "rank %d: %.*s", rank,
                  TALLY_SENTENCE_MOST - 32, tally_error_sentence());
-    TALLY_TRY(tally_broadcast(c, rank, sentence, sizeof sentence));
+    TALLY_TRY(tally_broadcast(c, rank, &e, sizeof e));
     if (c->rank != rank) tally_error_clear();
-    return tally_error_adopt(worst, sentence);
+    return tally_error_set_cause(tally_error_adopt(worst, e.sentence), e.cause);
 }
 
 tally_status tally_agree(tally_comm *c, tally_status mine)

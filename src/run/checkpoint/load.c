@@ -16,6 +16,7 @@
  * Nothing of the run changes before all ranks know that all of it will. */
 
 #include "base/allocation.h"
+#include "base/cause.h"
 #include "comm/collective/reduce.h"
 #include "run/checkpoint/description.h"
 #include "run/checkpoint/loaded.h"
@@ -161,8 +162,7 @@ static tally_status find_whole(tally_folder *f, const uint64_t *steps, size_t co
         if (!is_torn(status)) return refuse(f, status);
         add_reason(r);
     }
-    const bool is_private = strstr(tally_error_sentence(), "/rank-") &&
-                            !strstr(tally_error_sentence(), " is missing");
+    const bool is_private = tally_error_cause() == TALLY_CAUSE_DAMAGED_RANK_FILE;
     tally_status none = TALLY_FAIL(
         FILE, "%s holds no intact checkpoint (%" PRIu64 " damaged): %s%s",
         f->source ? f->source : f->path, r->count, tally_error_sentence(),

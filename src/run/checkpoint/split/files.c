@@ -7,6 +7,7 @@
 #include "run/checkpoint/split/files.h"
 
 #include "base/allocation.h"
+#include "base/cause.h"
 #include "base/scalar.h"
 #include "base/system/directory.h"
 #include "comm/collective/blocking.h"
@@ -22,6 +23,13 @@
 
 enum { BLOCK_BYTES = 1 << 20 };
 
+/* status: the failure of a file that is there but not as written. */
+static tally_status damaged(const tally_listed *listed, tally_status status)
+{
+    if (strncmp(listed->name, "rank-", 5) != 0) return status;
+    return tally_error_set_cause(status, TALLY_CAUSE_DAMAGED_RANK_FILE);
+}
+
 tally_status split_file_look(split_folder s, const tally_listed *listed, char *path,
                              bool *there)
 {
@@ -30,8 +38,10 @@ tally_status split_file_look(split_folder s, const tally_listed *listed, char *p
     TALLY_TRY(tally_path(path, "%s/%s", s.path, listed->name));
     TALLY_TRY(tally_file_look(path, there, &bytes));
     if (!*there || bytes == listed->stamp.bytes) return TALLY_OK;
-    return TALLY_FAIL(CORRUPT, "%s has %" PRIu64 " bytes, %" PRIu64 " were written",
-                      path, bytes, listed->stamp.bytes);
+    return damaged(listed,
+                   TALLY_FAIL(CORRUPT,
+                              "%s has %" PRIu64 " bytes, %" PRIu64 " were written",
+                              path, bytes, listed->stamp.bytes));
 }
 
 /* ---- checksums ---- */
@@ -83,7 +93,9 @@ tally_status split_file_verify(split_folder s, size_t i)
     tally_status status = hash_file(file, path, &hash);
     fclose(file);
     if (status || hash == s.manifest->files[i].stamp.xxh3) return status;
-    return TALLY_FAIL(CORRUPT, "%s is corrupt: its checksum does not match", path);
+    return damaged(
+        &s.manifest->files[i],
+        TALLY_FAIL(CORRUPT, "%s is corrupt: its checksum does not match", path));
 }
 
 /* ---- who sees what ---- */
