@@ -142,7 +142,7 @@ if(MPI_C_FOUND)
   endforeach()
 endif()
 set_target_properties(tally PROPERTIES VERSION ${PROJECT_VERSION}
-  SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
+  SOVERSION ${PROJECT_VERSION_MAJOR})
 
 # The files that .incbin reads: a changed one is assembled anew.
 file(GLOB embedded CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/data/image/embedded/*.gz)

@@ -1,7 +1,7 @@
 # wheel.cmake — what scikit-build-core puts into the wheel tally-mpi (pyproject.toml), in tally/native:
 #
-#     openmpi/libtally.so.X.Y    the library and the program's main for one MPI ABI; it does not link libmpi
-#     mpich/libtally.so.X.Y      has the same soname, so a plug-in binds to whichever is loaded
+#     openmpi/libtally.so.X      the library and the program's main for one MPI ABI; it does not link libmpi
+#     mpich/libtally.so.X        has the same soname, so a plug-in binds to whichever is loaded
 #     libtally-loader.so         loads libmpi and then one of those, for the Python package: src/cli/wheel/loader.h
 #     tally                      the same for the program
 #     include/tally              the headers, which tally-config names

@@ -67,7 +67,6 @@ struct tally_aggregate {
 
 enum { TALLY_BLOCK = 64 };
 
-extern TALLY_API const tally_family tally_aggregate_family;
 TALLY_API tally_status tally_register_aggregate(const tally_aggregate_ops *ops);
 
 /* spec    "krum:f=2"

@@ -54,28 +54,7 @@ struct tally_attack {
     tally_source twisted; /* the training labels as a liar sees them */
 };
 
-extern TALLY_API const tally_family tally_attack_family;
 TALLY_API tally_status tally_register_attack(const tally_attack_ops *ops);
-
-/* spec    "sign_flip:ranks=3x4"; "none" gives an attack without ops
- *
- * Refuses ranks that there are not, and that every rank lies.  Local. */
-TALLY_API tally_status tally_attack_open(tally_attack *a, const char *spec,
-                                         tally_comm *comm);
-
-/* Takes memory for vectors of layout->length values.  Collective. */
-TALLY_API tally_status tally_attack_prepare(tally_attack *a, const tally_layout *layout,
-                                            uint64_t seed);
-TALLY_API void tally_attack_close(tally_attack *a);
-
-/* The data as this rank sees it: `honest`, or with other labels.  Borrowed from a. */
-TALLY_API const tally_source *tally_attack_source(tally_attack *a,
-                                                  const tally_source *honest);
-
-/* *said <- what this rank says: `honest` itself, or a lie.  honest: length values.
- * Collective: every rank calls it in every step. */
-TALLY_API tally_status tally_attack_say(tally_attack *a, uint64_t step,
-                                        tally_real *honest, tally_real **said);
 
 #ifdef __cplusplus
 }

@@ -62,7 +62,6 @@ struct tally_codec {
     void *inner;
 };
 
-extern TALLY_API const tally_family tally_codec_family;
 TALLY_API tally_status tally_register_codec(const tally_codec_ops *ops);
 
 /* spec    "grid:bits=8,low=-1,high=1"

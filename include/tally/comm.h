@@ -162,7 +162,6 @@ struct tally_window {
     void *inner;
 };
 
-extern TALLY_API const tally_family tally_comm_family;
 TALLY_API tally_status tally_register_comm(const tally_comm_ops *ops);
 
 /* Runs body once per rank that this process hosts.  spec: "auto" (mpi when a launcher
@@ -216,9 +215,6 @@ TALLY_API tally_status tally_comm_split(tally_comm *c, int color, int key,
                                         tally_comm **sub);
 TALLY_API void tally_comm_close(tally_comm *sub);
 
-/* Sets c->topology, a list of which ranks share a node.  Local. */
-TALLY_API tally_status tally_comm_explore(tally_comm *c);
-
 /* What lies between this rank and another.  Local. */
 TALLY_API tally_link tally_comm_link(const tally_comm *c, int rank);
 
@@ -229,19 +225,6 @@ TALLY_API void tally_unshare(tally_comm *c, tally_window *w);
 
 TALLY_API double tally_now(tally_comm *c);
 
-/* Learns how far this rank's clock is ahead of rank 0's, by messages there and back;
- * from then on tally_common_now is the same moment on all ranks, but for the time that
- * a short message takes.  Collective. */
-TALLY_API tally_status tally_comm_set_clock(tally_comm *c);
-TALLY_API double tally_common_now(tally_comm *c);
-
-/* Seconds so far during which a collective was under way, from polls: the time between
- * the last that found one unfinished and the one that found it done is left out. */
-TALLY_API double tally_busy(tally_comm *c);
-
-/* Seconds so far that waits for collectives spent without work: until a message came.
- * Through shared memory moving and adding are one, and all of such a wait counts. */
-TALLY_API double tally_blocked(tally_comm *c);
 TALLY_API void tally_spend(tally_comm *c, double seconds);
 TALLY_API void tally_abort(tally_comm *c, int code);
 

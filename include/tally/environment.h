@@ -67,12 +67,7 @@ struct tally_environment {
         numbers; /* choices: number of discrete actions, or 0 */
 };
 
-extern TALLY_API const tally_family tally_environment_family;
 TALLY_API tally_status tally_register_environment(const tally_environment_ops *ops);
-
-/* Opens an environment from a spec such as "pole:velocities=false". Local. */
-TALLY_API tally_status tally_environment_open(tally_environment *e, const char *spec);
-TALLY_API void tally_environment_close(tally_environment *e);
 
 #ifdef __cplusplus
 }

@@ -59,17 +59,7 @@ struct tally_estimator {
     void *inner;
 };
 
-extern TALLY_API const tally_family tally_estimator_family;
 TALLY_API tally_status tally_register_estimator(const tally_estimator_ops *ops);
-
-/* Opens an estimator from a spec such as "svrg:every=2". `of` must outlive e. Local. */
-TALLY_API tally_status tally_estimator_open(tally_estimator *e, const char *spec,
-                                            tally_objective *of);
-TALLY_API void tally_estimator_close(tally_estimator *e);
-
-/* Makes f an objective whose gradient is e's estimate. e is borrowed and must outlive
- * f; tally_objective_close(f) closes neither e nor the wrapped objective. */
-TALLY_API void tally_estimate(tally_objective *f, tally_estimator *e);
 
 #ifdef __cplusplus
 }

@@ -59,7 +59,7 @@ struct tally_exchange {
     /* Set by the user before open, borrowed; NULL: fp32 and mean. */
     const char *codec, *aggregate;
     /* Likewise: every vector will be written where `room` says, and what is agreed will
-     * be read part by part (tally_exchange_part). */
+     * be read part by part. */
     bool in_place;
     /* Likewise: of the ranks that share a process, only the first reads what is agreed. */
     bool for_first;
@@ -86,45 +86,15 @@ struct tally_exchange {
     void *inner;
 };
 
-extern TALLY_API const tally_family tally_exchange_family;
 TALLY_API tally_status tally_register_exchange(const tally_exchange_ops *ops);
-
-/* spec: "vote:tie=coin".  x: zeroed, but for codec, aggregate, the two flags and tamper. The
- * plan must tile [0, layout->length); every span but the last ends on a multiple of 64.
- * Collective. */
-TALLY_API tally_status tally_exchange_open(tally_exchange *x, const char *spec,
-                                           tally_comm *comm, const tally_layout *layout,
-                                           const tally_span *plan, size_t plan_count,
-                                           uint64_t seed);
-TALLY_API void tally_exchange_close(tally_exchange *x);
-
-/* Whether it wants the whole vector as one span: by itself, or for its aggregate. */
-TALLY_API tally_status tally_exchange_is_whole(const char *spec, const char *aggregate,
-                                               bool *whole);
 
 /* One whole vector, blocking: propose-free, for tests and programs.  v: the flat
  * vector; on return it holds what was agreed, as numbers.  Collective. */
 TALLY_API tally_status tally_exchange_all(tally_exchange *x, uint64_t step,
                                           tally_real *v);
 
-/* ops->room, or NULL where there is none.  Collective. */
-TALLY_API tally_status tally_exchange_room(tally_exchange *x, tally_real **v);
-
-/* ops->part, or all that is left where there is none; agreed: in, what finish gave. */
-TALLY_API tally_span tally_exchange_part(const tally_exchange *x, size_t k,
-                                         tally_span left, tally_view *agreed);
-
 /* Writes the span of a view into v as numbers; nothing when they are there already. */
 TALLY_API void tally_view_numbers(tally_view view, tally_span s, tally_real *v);
-
-/* Bytes this rank sends at a step for the whole plan, as wire says. */
-TALLY_API uint64_t tally_exchange_wire(const tally_exchange *x, uint64_t step);
-
-/* This rank's ledger, when all that was exchanged since open were steps [from, to), of
- * which from < settled stands for all below it.  *ledger is closed by the caller, also
- * after TALLY_MEMORY.  Local. */
-TALLY_API tally_status tally_exchange_ledger(const tally_exchange *x, uint64_t from,
-                                             uint64_t to, tally_ledger *ledger);
 
 #ifdef __cplusplus
 }

@@ -89,7 +89,6 @@ TALLY_API tally_node *tally_game_noise(const tally_game *game, tally_graph *g);
  * `define`. */
 TALLY_API tally_node *tally_game_given(tally_graph *g, size_t offset, tally_shape s);
 
-extern TALLY_API const tally_family tally_game_family;
 TALLY_API tally_status tally_register_game(const tally_game_ops *ops);
 
 #ifdef __cplusplus

@@ -56,9 +56,6 @@ typedef enum tally_certainty {
     TALLY_AT_MOST   /* a codec whose messages are as long as the values make them */
 } tally_certainty;
 
-/* "exact", "modelled", "at most". */
-TALLY_API const char *tally_certainty_name(tally_certainty certainty);
-
 typedef struct tally_entry {
     uint64_t logical, encoded; /* of what was counted */
     uint64_t predicted, counted;
@@ -70,8 +67,6 @@ typedef struct tally_ledger {
     tally_entry (*at)[TALLY_LINKS]; /* owned; a row a tensor */
 } tally_ledger;
 
-/* Rank 0's becomes the sum over ranks.  Collective. */
-TALLY_API tally_status tally_ledger_gather(tally_ledger *ledger, tally_comm *c);
 TALLY_API tally_entry tally_ledger_sum(const tally_ledger *ledger, tally_link link);
 TALLY_API void tally_ledger_close(tally_ledger *ledger);
 

@@ -86,26 +86,7 @@ struct tally_mix {
     tally_comm *group, *across;
 };
 
-extern TALLY_API const tally_family tally_mix_family;
 TALLY_API tally_status tally_register_mix(const tally_mix_ops *ops);
-
-/* Opens a mix from a spec such as "none". Collective. */
-TALLY_API tally_status tally_mix_open(tally_mix *m, const char *spec, tally_comm *comm,
-                                      const tally_layout *layout);
-/* Opens a mix within a run, after its learner. A mix with `apart` must be opened this
- * way. */
-TALLY_API tally_status tally_mix_open_in(tally_mix *m, const char *spec,
-                                         const tally_mix_terms *terms);
-TALLY_API void tally_mix_close(tally_mix *m);
-
-/* Returns ops->apart, or false if the mix is not open. Local. */
-TALLY_API bool tally_mix_apart(const tally_mix *m);
-
-/* Calls ops->mix if there is one. Collective. */
-TALLY_API tally_status tally_mix_weights(tally_mix *m, uint64_t step, tally_real *w);
-
-/* Calls ops->differs; false if there is none or the mix is not open. Local. */
-TALLY_API bool tally_mix_differs(const tally_mix *m, uint64_t step);
 
 #ifdef __cplusplus
 }

@@ -142,8 +142,6 @@ typedef struct tally_model_ops {
     size_t (*length)(const void *options);
 } tally_model_ops;
 
-extern TALLY_API const tally_family tally_model_family, tally_layer_family,
-    tally_loss_family;
 TALLY_API tally_status tally_register_model(const tally_model_ops *ops);
 TALLY_API tally_status tally_register_layer(const tally_layer_ops *ops);
 TALLY_API tally_status tally_register_loss(const tally_loss_ops *ops);
@@ -151,19 +149,11 @@ TALLY_API tally_status tally_register_loss(const tally_loss_ops *ops);
 /* Appends a layer by its spec: tally_net_add(net, "dense:out=512,init=he"). */
 TALLY_API tally_status tally_net_add(tally_net *net, const char *spec);
 
-/* The layers of a net that tally_net_open has opened, first to last; borrowed. */
-TALLY_API const tally_layer *tally_net_layers(const tally_objective *f, size_t *count);
-
 /* f <- the model `model` with loss `loss` on source s (borrowed until close), with room
  * for batches of `batch` rows; larger calls are cut into pieces.  Local. */
 TALLY_API tally_status tally_net_open(tally_objective *f, const char *model,
                                       const char *loss, const tally_source *s,
                                       size_t batch);
-
-/* The same with products in another precision, a spec: "bf16". */
-TALLY_API tally_status tally_net_open_in(tally_objective *f, const char *precision,
-                                         const char *model, const char *loss,
-                                         const tally_source *s, size_t batch);
 
 #ifdef __cplusplus
 }

@@ -117,62 +117,6 @@ typedef struct tally_about {
     const char *brings;          /* its declaration, see above; NULL: none */
 } tally_about;
 
-typedef struct tally_family {
-    const char *name;                  /* "rule" */
-    const char *flag;                  /* "--rule" */
-    const char *brief;                 /* one line for `tally info` */
-    const tally_about *const *members; /* built in, teaching order, ends with NULL */
-    const char *option; /* of a run, that holds its spec; NULL: that of its name */
-} tally_family;
-
-/* Members in order: built in first, then registered ones; NULL when i is past the end.
- */
-TALLY_API const tally_about *tally_family_at(const tally_family *family, size_t i);
-
-/* Looks a member up.  Returns TALLY_OPTION, with the nearest name, when there is none.
- */
-TALLY_API tally_status tally_family_find(const tally_family *family, const char *name,
-                                         const tally_about **about);
-
-/* Adds a member at run time.  The table must live as long as the program.  Refuses a
- * name that is taken.  Call it before any thread or rank starts. */
-TALLY_API tally_status tally_family_register(const tally_family *family,
-                                             const tally_about *about);
-
-/* Opens what `spec` names ("adam:beta2=0.99"): finds the member and makes its options,
- * defaults first, then the pairs of the spec, each checked.
- *
- * about    the member found; never NULL on success
- * options  owned by the caller: tally_options_close
- *
- * Errors name family, member, key, value and what was expected.  Local. */
-TALLY_API tally_status tally_family_open(const tally_family *family, const char *spec,
-                                         const tally_about **about, void **options);
-
-/* Options of one table alone: defaults, then the pairs of `pairs` ("beta=0.9,eps=1e-8"
- * or NULL).  `who` begins error sentences, such as "rule adam". */
-TALLY_API tally_status tally_options_open(const char *who, const tally_about *about,
-                                          const char *pairs, void **options);
-TALLY_API tally_status tally_options_set(const char *who, const tally_about *about,
-                                         void *options, const char *name,
-                                         const char *value);
-TALLY_API void tally_options_close(const tally_about *about, void *options);
-
-/* Writes "beta=0.9,eps=1e-08" into text: all options with their present values, at full
- * precision; what has no value is left out.  Never more than `most` bytes with the NUL;
- * returns TALLY_MEMORY if it does not fit. */
-TALLY_API tally_status tally_options_print(const tally_about *about,
-                                           const void *options, char *text,
-                                           size_t most);
-
-/* One option's present value as a user would type it; the same errors. */
-TALLY_API tally_status tally_option_print(const tally_option *option,
-                                          const void *options, char *text, size_t most);
-
-/* The word of a choice: tally_option_word("ring|halving", 1) is "halving" (its length
- * in *length; the text is not terminated there). */
-TALLY_API const char *tally_option_word(const char *choices, int index, size_t *length);
-
 #ifdef __cplusplus
 }
 #endif

@@ -22,25 +22,7 @@ typedef struct tally_penalty {
     void *options;                /* owned */
 } tally_penalty;
 
-extern TALLY_API const tally_family tally_penalty_family;
 TALLY_API tally_status tally_register_penalty(const tally_penalty_ops *ops);
-
-/* spec "none" gives a penalty without ops. */
-TALLY_API tally_status tally_penalty_open(tally_penalty *p, const char *spec);
-TALLY_API void tally_penalty_close(tally_penalty *p);
-
-/* The same over those tensors of s that decay; p must have ops.  Local. */
-TALLY_API double tally_penalty_add(const tally_penalty *p, const tally_layout *layout,
-                                   tally_span s, double share, const tally_real *w,
-                                   tally_real *g);
-
-/* Makes f the objective `of` with the penalty p in the loss of every sample, so that
- * the ranks' shares add up to one whole penalty however samples are dealt.  `gradient`
- * has it in its loss too; `value` measures the loss alone, as evaluation wants it. Both
- * are borrowed and must outlive f; tally_objective_close(f) leaves them as they are.
- * Returns TALLY_MEMORY.  Local. */
-TALLY_API tally_status tally_penalise(tally_objective *f, tally_objective *of,
-                                      const tally_penalty *p);
 
 #ifdef __cplusplus
 }

@@ -33,12 +33,7 @@ typedef struct tally_precision {
     void *options; /* owned */
 } tally_precision;
 
-extern TALLY_API const tally_family tally_precision_family;
 TALLY_API tally_status tally_register_precision(const tally_precision_ops *ops);
-
-/* Opens a precision from a spec such as "bf16". Local. */
-TALLY_API tally_status tally_precision_open(tally_precision *p, const char *spec);
-TALLY_API void tally_precision_close(tally_precision *p);
 
 #ifdef __cplusplus
 }

@@ -69,7 +69,6 @@ typedef struct tally_probe_ops {
     bool follows; /* reads s->paid, and so works only during training */
 } tally_probe_ops;
 
-extern TALLY_API const tally_family tally_probe_family;
 TALLY_API tally_status tally_register_probe(const tally_probe_ops *ops);
 
 /* *v <- a workspace of `count` contiguous vectors of the length of the weights, which

@@ -34,16 +34,7 @@ typedef struct tally_prox {
     void *options;             /* owned */
 } tally_prox;
 
-extern TALLY_API const tally_family tally_prox_family;
 TALLY_API tally_status tally_register_prox(const tally_prox_ops *ops);
-
-/* spec "none" gives a prox without ops. */
-TALLY_API tally_status tally_prox_open(tally_prox *p, const char *spec);
-TALLY_API void tally_prox_close(tally_prox *p);
-
-/* Over all tensors that decay; p must have ops.  w: layout->length values.  Local. */
-TALLY_API void tally_prox_apply(const tally_prox *p, const tally_layout *layout,
-                                double rate, tally_real *w);
 
 #ifdef __cplusplus
 }

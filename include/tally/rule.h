@@ -78,22 +78,14 @@ struct tally_rule {
     void *inner;
 };
 
-extern TALLY_API const tally_family tally_rule_family;
 TALLY_API tally_status tally_register_rule(const tally_rule_ops *ops);
-
-/* spec: "adam:beta2=0.99".  The layout must outlive the rule.  Local. */
-TALLY_API tally_status tally_rule_open(tally_rule *r, const char *spec,
-                                       const tally_layout *layout);
-TALLY_API void tally_rule_close(tally_rule *r);
 
 /* What the trainer calls; they fill in for verbs a rule leaves out.
  *
- * start     before the first step, once w is drawn or read
  * place     *at <- w itself when the rule has no place, else `room` filled by it
  * propose   without one, v->values = g
  * apply     expands bits into `room` (d values; only s is touched) for rules that do
  * not take bits */
-TALLY_API tally_status tally_rule_start(tally_rule *r, tally_real *w);
 TALLY_API tally_status tally_rule_place(tally_rule *r, const tally_step *t,
                                         const tally_real *w, tally_real *room,
                                         const tally_real **at);

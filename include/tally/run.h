@@ -103,8 +103,6 @@ typedef struct tally_config {
     uint64_t validate_every; /* steps between validations of a subset; 0: by time */
 } tally_config;
 
-extern TALLY_API const tally_about tally_config_about;
-
 typedef struct tally_run tally_run;
 
 /* What whoever sets up a run asks of its trainer. */
@@ -141,12 +139,7 @@ typedef struct tally_trainer_ops {
     tally_status (*objective)(tally_run *run);
 } tally_trainer_ops;
 
-extern TALLY_API const tally_family tally_trainer_family, tally_strategy_family,
-    tally_consistency_family;
 TALLY_API tally_status tally_register_trainer(const tally_trainer_ops *ops);
-
-/* Whether it has that trait.  Local. */
-TALLY_API bool tally_trainer_has(const tally_trainer_ops *ops, tally_trait trait);
 
 /* A named row of choices: specs, and the rate, as text, that such steps are meant for.
  * NULL leaves what it is. */
@@ -154,9 +147,6 @@ typedef struct tally_strategy_ops {
     tally_about about;
     const char *trainer, *exchange, *rule, *rate;
 } tally_strategy_ops;
-
-/* Every family of the library, in the order of the tour; ends with NULL. */
-extern TALLY_API const tally_family *const tally_families[];
 
 typedef struct tally_result {
     double test_accuracy, test_loss; /* NAN without test samples */

@@ -25,13 +25,7 @@ typedef struct tally_schedule {
     double start;    /* where warm-up starts: at step 0; 0: one step before it */
 } tally_schedule;
 
-extern TALLY_API const tally_family tally_schedule_family;
 TALLY_API tally_status tally_register_schedule(const tally_schedule_ops *ops);
-
-TALLY_API tally_status tally_schedule_open(tally_schedule *s, const char *spec,
-                                           double rate, uint64_t warmup,
-                                           uint64_t steps);
-TALLY_API void tally_schedule_close(tally_schedule *s);
 
 /* What a rate that suits a global batch of `reference` is multiplied by for `batch`:
  * batch / reference or its square root; 1 for TALLY_SCALING_NONE. */
@@ -40,9 +34,6 @@ typedef enum tally_scaling {
     TALLY_SCALING_LINEAR,
     TALLY_SCALING_SQRT
 } tally_scaling;
-
-TALLY_API double tally_scaling_factor(tally_scaling scaling, uint64_t batch,
-                                      uint64_t reference);
 
 /* The rate of step `step`, counted from 0. */
 TALLY_API double tally_schedule_rate(const tally_schedule *s, uint64_t step);
@@ -66,13 +57,7 @@ struct tally_clip {
 
 typedef enum tally_clip_scope { TALLY_CLIP_AGREED, TALLY_CLIP_LOCAL } tally_clip_scope;
 
-extern TALLY_API const tally_family tally_clip_family;
 TALLY_API tally_status tally_register_clip(const tally_clip_ops *ops);
-
-/* spec "none" gives a clip without ops. */
-TALLY_API tally_status tally_clip_open(tally_clip *c, const char *spec);
-TALLY_API void tally_clip_close(tally_clip *c);
-TALLY_API tally_clip_scope tally_clip_scope_of(const tally_clip *c);
 
 #ifdef __cplusplus
 }

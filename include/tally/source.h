@@ -65,19 +65,12 @@ struct tally_source {
     double label_bytes[3];
 };
 
-extern TALLY_API const tally_family tally_source_family;
 TALLY_API tally_status tally_register_source(const tally_source_ops *ops);
 
 /* spec: "digits", "mnist1k", "idx:dir=D".  Returns TALLY_OPTION, TALLY_FILE,
  * TALLY_FORMAT or TALLY_MEMORY.  Local. */
 TALLY_API tally_status tally_source_open(tally_source *s, const char *spec);
 TALLY_API void tally_source_close(tally_source *s);
-
-/* The same of data that must mean what it meant to another source, by its schema:
- * names, classes and units are those of that one.  schema NULL: as tally_source_open;
- * "": the data has no schema because it was trained on before there were any. */
-TALLY_API tally_status tally_source_open_as(tally_source *s, const char *spec,
-                                            const char *schema);
 
 /* The ranks of a step, for a model that sums over them, as synchronised batch norm does. */
 typedef struct tally_peers {
@@ -116,15 +109,9 @@ typedef struct tally_sampler {
                                           each step is dealt anew */
     /* Set after open, the same on all ranks. */
     bool anew;  /* a step draws from all rows, none twice, whatever came before it */
-    bool owned; /* a rank draws from its share in tally_sampler_rows alone */
+    bool owned; /* a rank draws only from its own share of the rows */
     uint64_t joined; /* steps of one epoch that are taken as one; 0 is 1 */
 } tally_sampler;
-
-/* Holds out `validate` rows; batch 0: a step takes all others.  Returns TALLY_OPTION
- * when none would be left, or when the source brings validation rows of its own. */
-TALLY_API tally_status tally_sampler_open(tally_sampler *p, const tally_source *s,
-                                          uint64_t seed, uint64_t validate,
-                                          uint64_t batch, int size);
 
 /* Steps in an epoch: ceil(train / (batch * size)); the last one may be smaller. */
 TALLY_API uint64_t tally_sampler_steps(const tally_sampler *p);
@@ -141,13 +128,6 @@ TALLY_API uint64_t tally_sampler_count(const tally_sampler *p, uint64_t step, in
  * and do not depend on the number of ranks when batch * size is the same. */
 TALLY_API size_t tally_sampler_train(const tally_sampler *p, uint64_t step, int rank,
                                      uint64_t *rows);
-
-/* For evaluation: the samples of `split` that are this rank's share, and rows [first,
- * first + n) of that share. */
-TALLY_API uint64_t tally_sampler_share(const tally_sampler *p, tally_split split,
-                                       int rank);
-TALLY_API void tally_sampler_rows(const tally_sampler *p, tally_split split, int rank,
-                                  uint64_t first, size_t n, uint64_t *rows);
 
 /* Block `part` of `parts` of [0, total): blocks differ by at most one, larger first. */
 TALLY_API tally_span tally_shard(uint64_t total, int part, int parts);

@@ -102,8 +102,8 @@ TALLY_API tally_status tally_sync_ledger(tally_sync *s, tally_ledger *ledger);
  * program's own checkpoint; free *bytes with free(). restore needs the same rank, world
  * size, tensors and exchange, and otherwise returns TALLY_MISMATCH. Call both between
  * steps. Local. In the first step of a compressor or vote, all ranks take the step count
- * and the method of the latest state that any has restored. After that, pass a state of
- * release 0.9 or earlier on all ranks or on none. */
+ * and the method of the latest state that any has restored. After that, restore on all
+ * ranks or on none. */
 TALLY_API tally_status tally_sync_save(tally_sync *s, void **bytes, size_t *size);
 TALLY_API tally_status tally_sync_restore(tally_sync *s, const void *bytes,
                                           size_t size);

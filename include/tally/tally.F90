@@ -23,7 +23,7 @@ module tally
     implicit none
     private
 
-    integer, parameter, public :: tally_version_major = 1, tally_version_minor = 1, tally_version_patch = 0
+    integer, parameter, public :: tally_version_major = 2, tally_version_minor = 0, tally_version_patch = 0
 #ifdef TALLY_DOUBLE
     integer, parameter, public :: tally_real = c_double
 #else

@@ -19,7 +19,8 @@
  * their own.  environment.h is for those who learn by acting.  option.h says how a table becomes options, help and state;
  * layout.h what vectors, spans and views are; status.h how failures travel.
  *
- * The interface has three tiers.  All keep working; new features appear in the first.
+ * The interface has two tiers.  A compiled program runs with every later library of the
+ * same major version.
  *
  *     application  sync.h, dist_optimizer.h, inference.h, process_group.h, plugin.h and
  *                  status.h; tally_run_{set,open,train,score,close} with the run's inputs,
@@ -27,17 +28,13 @@
  *                  and tally_comm_{open*,split,close,*rank,*size};
  *                  tally_{barrier,broadcast,gather_all,all_reduce,agree}; tally_version
  *                  and tally_real_dtype
- *     component    the tally_*_ops tables, what their callbacks receive, and
- *                  tally_register_*; graph.h, objective.h and layout.h; the declarations
- *                  of option.h; tally_{layer,game,chance,surface,bill}_*, tally_decay*,
- *                  tally_net_add and tally_tell; the rest of collective.h; messages:
- *                  tally_{isend,irecv,test,wait*,abandon,poll,task_*}
- *     kept for compatibility
- *                  the rest: driving one component by hand, as with tally_rule_open;
- *                  tally_{family,options,sampler,ledger}_*; the other fields of tally_run
- *                  and tally_comm
+ *     component    the rest: the tally_*_ops tables, tally_register_*, and what their
+ *                  callbacks receive and call
  *
- * Names that are kept for compatibility, and what the manual calls them:
+ * Only the library may allocate a tally_config, tally_comm, tally_window, tally_layer,
+ * tally_loss, tally_environment, tally_surface or tally_tale, because these can grow.
+ *
+ * Names in the headers, and what the manual calls them:
  *
  *     rule, rate, codec, mix   optimizer, learning rate, compressor, model averaging
  *     net, source, row         network, data set, sample
@@ -91,14 +88,14 @@
 #include "tally/status.h"
 #include "tally/sync.h"
 
-/* The version of these headers.  Releases before 1.0 define only the string. */
-#define TALLY_VERSION "1.1.0"
+/* The version of these headers. */
+#define TALLY_VERSION "2.0.0"
 
-#define TALLY_VERSION_MAJOR 1
-#define TALLY_VERSION_MINOR 1
+#define TALLY_VERSION_MAJOR 2
+#define TALLY_VERSION_MINOR 0
 #define TALLY_VERSION_PATCH 0
 
-/* Whether these headers are of that release or a later one, for use in #if. */
+/* Whether these headers have that version or a later one, for use in #if. */
 #define TALLY_VERSION_AT_LEAST(major, minor, patch)                                    \
     (TALLY_VERSION_MAJOR != (major)   ? TALLY_VERSION_MAJOR > (major)                  \
      : TALLY_VERSION_MINOR != (minor) ? TALLY_VERSION_MINOR > (minor)                  \

@@ -10,6 +10,8 @@
 
 #include "tally/option.h"
 
+#include "base/family.h"
+
 typedef enum tally_alias_kind {
     TALLY_ALIAS_FLAG,   /* an option of a run; no owner */
     TALLY_ALIAS_FAMILY, /* no owner */

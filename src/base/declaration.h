@@ -8,6 +8,8 @@
 
 #include "tally/option.h"
 
+#include "base/family.h"
+
 /* Part of a string; not terminated. */
 typedef struct tally_substring {
     const char *at;

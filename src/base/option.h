@@ -28,4 +28,26 @@ const tally_option *tally_options_find(const tally_about *about, const char *nam
 tally_status tally_option_set(const char *who, const tally_option *option,
                               const char *typed, void *options, const char *value);
 
+/* Options of one table alone: defaults, then the pairs of `pairs` ("beta=0.9,eps=1e-8"
+ * or NULL).  `who` begins error sentences, such as "rule adam". */
+tally_status tally_options_open(const char *who, const tally_about *about,
+                                const char *pairs, void **options);
+tally_status tally_options_set(const char *who, const tally_about *about, void *options,
+                               const char *name, const char *value);
+void tally_options_close(const tally_about *about, void *options);
+
+/* Writes "beta=0.9,eps=1e-08" into text: all options with their present values, at full
+ * precision; what has no value is left out.  Never more than `most` bytes with the NUL;
+ * returns TALLY_MEMORY if it does not fit. */
+tally_status tally_options_print(const tally_about *about, const void *options,
+                                 char *text, size_t most);
+
+/* One option's present value as a user would type it; the same errors. */
+tally_status tally_option_print(const tally_option *option, const void *options,
+                                char *text, size_t most);
+
+/* The word of a choice: tally_option_word("ring|halving", 1) is "halving" (its length
+ * in *length; the text is not terminated there). */
+const char *tally_option_word(const char *choices, int index, size_t *length);
+
 #endif

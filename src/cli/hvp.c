@@ -9,6 +9,7 @@
 
 #include "base/allocation.h"
 #include "data/io/file_name.h"
+#include "data/source.h"
 #include "kernels/vector/dot.h"
 #include "model/hessian.h"
 #include "model/net.h"

@@ -5,6 +5,7 @@
 
 #include "tally/collective.h"
 
+#include "base/family.h"
 #include "base/status.h"
 
 #define COMM(name) extern const tally_comm_ops tally_comm_##name;
@@ -86,5 +87,22 @@ void tally_count_read(tally_comm *c, int from, int tag, size_t bytes);
 /* The comm's own all-reduce, with its traffic modelled. */
 tally_status tally_native_sum(tally_comm *c, int tag, tally_real *v, size_t n,
                               tally_request *r);
+
+/* Sets c->topology, a list of which ranks share a node.  Local. */
+tally_status tally_comm_explore(tally_comm *c);
+
+/* Learns how far this rank's clock is ahead of rank 0's, by messages there and back;
+ * from then on tally_common_now is the same moment on all ranks, but for the time that
+ * a short message takes.  Collective. */
+tally_status tally_comm_set_clock(tally_comm *c);
+double tally_common_now(tally_comm *c);
+
+/* Seconds so far during which a collective was under way, from polls: the time between
+ * the last that found one unfinished and the one that found it done is left out. */
+double tally_busy(tally_comm *c);
+
+/* Seconds so far that waits for collectives spent without work: until a message came.
+ * Through shared memory moving and adding are one, and all of such a wait counts. */
+double tally_blocked(tally_comm *c);
 
 #endif

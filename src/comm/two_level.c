@@ -3,6 +3,7 @@
 #include "comm/two_level.h"
 
 #include "base/declaration.h"
+#include "comm/comm.h"
 #include "comm/nodes.h"
 
 #include <stdlib.h>

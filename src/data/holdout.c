@@ -12,6 +12,7 @@
 #include "base/allocation.h"
 #include "base/scalar.h"
 #include "base/text.h"
+#include "data/source.h"
 #include "data/sparse_rows.h"
 #include "data/split/renumbered.h"
 

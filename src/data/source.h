@@ -5,6 +5,8 @@
 
 #include "tally/source.h"
 
+#include "base/family.h"
+
 #define SOURCE(name) extern const tally_source_ops tally_source_##name;
 #include "data/list.def"
 #undef SOURCE
@@ -45,5 +47,22 @@ void tally_sampler_span(const tally_sampler *p, uint64_t step, tally_span positi
  * u in [0, 1) selects it. */
 uint64_t tally_sampler_partner(const tally_sampler *p, uint64_t step, uint64_t row,
                                double u);
+
+/* The same of data that must mean what it meant to another source, by its schema:
+ * names, classes and units are those of that one.  schema NULL: as tally_source_open;
+ * "": the data has no schema because it was trained on before there were any. */
+tally_status tally_source_open_as(tally_source *s, const char *spec,
+                                  const char *schema);
+
+/* Holds out `validate` rows; batch 0: a step takes all others.  Returns TALLY_OPTION
+ * when none would be left, or when the source brings validation rows of its own. */
+tally_status tally_sampler_open(tally_sampler *p, const tally_source *s, uint64_t seed,
+                                uint64_t validate, uint64_t batch, int size);
+
+/* For evaluation: the samples of `split` that are this rank's share, and rows [first,
+ * first + n) of that share. */
+uint64_t tally_sampler_share(const tally_sampler *p, tally_split split, int rank);
+void tally_sampler_rows(const tally_sampler *p, tally_split split, int rank,
+                        uint64_t first, size_t n, uint64_t *rows);
 
 #endif

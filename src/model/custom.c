@@ -8,6 +8,8 @@
 
 #include "model/custom.h"
 
+#include "model/precision/precision.h"
+
 #include <string.h>
 
 tally_status custom_net_open(custom_net *n, tally_objective *f, custom_specs specs,

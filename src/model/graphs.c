@@ -14,6 +14,7 @@
 #include "kernels/gemm/bf16.h"
 #include "model/loss/pairs.h"
 #include "model/output_loss.h"
+#include "model/precision/precision.h"
 #include "model/precision/quantization.h"
 #include "model/stage/cuts.h"
 

@@ -13,6 +13,7 @@
 #include "model/hessian.h"
 #include "model/loss/pairs.h"
 #include "model/loss_scaling.h"
+#include "model/precision/precision.h"
 #include "model/sparse/working_set.h"
 #include "model/tuning/tuning.h"
 

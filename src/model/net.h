@@ -6,6 +6,7 @@
 #include "tally/model.h"
 #include "tally/precision.h"
 
+#include "base/family.h"
 #include "data/loader.h"
 #include "model/cost/batch_size.h"
 #include "model/layer/layer.h"
@@ -217,5 +218,13 @@ tally_node *tally_loss_apply(tally_graph *g, const tally_loss *l, tally_node *z,
  * value, 0, must be an output. */
 tally_node *tally_loss_record(tally_graph *g, tally_node *each, tally_node *z,
                               tally_node *target);
+
+/* The layers of a net that tally_net_open has opened, first to last; borrowed. */
+const tally_layer *tally_net_layers(const tally_objective *f, size_t *count);
+
+/* The same with products in another precision, a spec: "bf16". */
+tally_status tally_net_open_in(tally_objective *f, const char *precision,
+                               const char *model, const char *loss,
+                               const tally_source *s, size_t batch);
 
 #endif

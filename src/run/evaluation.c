@@ -12,6 +12,7 @@
 #include "comm/collective/records/fold.h"
 #include "data/holdout.h"
 #include "data/shards.h"
+#include "data/source.h"
 #include "model/forward_gradient.h"
 #include "model/net.h"
 #include "run/internals.h"

@@ -8,6 +8,7 @@
 #include "tally/collective.h"
 
 #include "comm/collective/butterfly/merge.h"
+#include "parallel/exchange/exchange.h"
 #include "parallel/exchange/levels.h"
 #include "parallel/plugin/state.h"
 #include "run/plan/exchange/form.h"

@@ -12,6 +12,7 @@
 #include "comm/monitor/watch.h"
 #include "comm/tags.h"
 #include "parallel/buckets/plan.h"
+#include "parallel/exchange/exchange.h"
 #include "parallel/exchange/levels.h"
 #include "parallel/exchange/powersgd.h"
 #include "parallel/plugin/state.h"

@@ -7,6 +7,7 @@
 #include "base/declaration.h"
 #include "base/scalar.h"
 #include "model/layer/norm.h"
+#include "model/net.h"
 #include "parallel/exchange/exchange.h"
 #include "parallel/exchange/levels.h"
 

@@ -9,6 +9,7 @@
 
 #include "tally/run.h"
 
+#include "base/family.h"
 #include "parallel/exchange/cost.h"
 #include "train/table_cost.h"
 

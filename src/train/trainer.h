@@ -5,6 +5,8 @@
 
 #include "tally/run.h"
 
+#include "base/family.h"
+
 #define TRAINER(name) extern const tally_trainer_ops tally_trainer_##name;
 #include "train/list.def"
 #undef TRAINER
@@ -16,5 +18,8 @@ bool tally_trainer_spec_has(const char *spec, tally_trait trait);
 /* Whether the run looks at what came of that step (from 1): its metrics, a checkpoint, the
  * end of an epoch.  Local; the same on all ranks. */
 bool tally_trainer_shows(const tally_run *run, uint64_t step);
+
+/* Whether it has that trait.  Local. */
+bool tally_trainer_has(const tally_trainer_ops *ops, tally_trait trait);
 
 #endif

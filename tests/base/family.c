@@ -1,3 +1,5 @@
+#include "base/family.h"
+
 #include "tally/option.h"
 
 #include "support/expect.h"

@@ -1,5 +1,6 @@
 #include "tally/option.h"
 
+#include "base/option.h"
 #include "support/expect.h"
 
 #include <criterion/parameterized.h>

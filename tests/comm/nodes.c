@@ -5,6 +5,7 @@
 #include "tally/comm.h"
 
 #include "comm/collective/move.h"
+#include "comm/comm.h"
 #include "support/expect.h"
 
 #include <string.h>

@@ -2,6 +2,7 @@
 #include "tally/sync.h"
 
 #include "base/allocation.h"
+#include "comm/comm.h"
 #include "support/expect.h"
 
 enum { NUMBERS = 4096, LONG_VALUES = 1 << 15, RANKS = 4, RANK_SUM = 6 };

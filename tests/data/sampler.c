@@ -1,5 +1,6 @@
 #include "tally/source.h"
 
+#include "data/source.h"
 #include "support/expect.h"
 
 #include <math.h>

@@ -3,6 +3,8 @@
 
 #include "tally/rule.h"
 
+#include "optim/optimizer/rule.h"
+
 #include <math.h>
 #include <stdio.h>
 

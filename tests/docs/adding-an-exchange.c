@@ -2,6 +2,7 @@
  * keeps the promises of all exchanges, and agrees on medians. */
 
 #include "parallel/exchange/cases.h"
+#include "parallel/exchange/exchange.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -4,6 +4,7 @@
 
 #include "tally/codec.h"
 
+#include "base/family.h"
 #include "fuzz.h"
 
 #include <assert.h>

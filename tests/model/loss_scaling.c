@@ -1,5 +1,6 @@
 #include "model/loss_scaling.h"
 
+#include "model/net.h"
 #include "support/arrays.h"
 #include "support/expect.h"
 #include "support/golden.h"

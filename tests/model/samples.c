@@ -1,5 +1,6 @@
 /* Nets that learn from changed samples, and are scored on plain ones. */
 
+#include "data/source.h"
 #include "model/net.h"
 #include "support/arrays.h"
 #include "support/expect.h"

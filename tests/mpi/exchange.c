@@ -1,5 +1,7 @@
 /* exchange.c — every exchange of tests/parallel/exchange/cases.c under mpirun. */
 
+#include "parallel/exchange/exchange.h"
+
 #include "parallel/exchange/cases.h"
 
 #include <math.h>

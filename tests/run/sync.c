@@ -2,6 +2,7 @@
 
 #include "tally/tally.h"
 
+#include "parallel/exchange/exchange.h"
 #include "run/example.h"
 #include "support/expect.h"
 

@@ -7,6 +7,8 @@
 #include "tally/rule.h"
 #include "tally/tally.h"
 
+#include "base/family.h"
+
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>

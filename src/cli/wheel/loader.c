@@ -223,7 +223,7 @@ static tally_status open_tally(search *s, const char *folder)
     char name[64];
 
     snprintf(name, sizeof name, "%s/libtally.so.%.*s", s->abi->name,
-             (int)(strrchr(version, '.') - version), version);
+             (int)strcspn(version, "."), version);
     if (!exists(loaded->path, folder, strlen(folder), name))
         return fail(
             s, TALLY_UNSUPPORTED,

@@ -7,6 +7,7 @@
 #include "tally/source.h"
 
 #include "base/allocation.h"
+#include "base/family.h"
 
 /* The random stream of one transform of one sample in one step.  It is the same on any
  * rank and after a resume. */

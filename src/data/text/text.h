@@ -5,6 +5,8 @@
 
 #include "tally/option.h"
 
+#include "base/family.h"
+
 #include <stddef.h>
 #include <stdint.h>
 

@@ -7,7 +7,7 @@
 
 #include "model/arch/mlp.h"
 
-#include "base/option.h"
+#include "base/family.h"
 #include "base/text.h"
 #include "model/layer/init.h"
 #include "model/layer/layer.h"

@@ -2,6 +2,7 @@
 
 #include "model/layer/layer.h"
 
+#include "base/family.h"
 #include "model/layer/init.h"
 
 #include <assert.h>

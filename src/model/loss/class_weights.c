@@ -14,6 +14,7 @@
 #include "base/text.h"
 #include "data/holdout.h"
 #include "data/shards.h"
+#include "data/source.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,6 +2,7 @@
 
 #include "model/loss/loss.h"
 
+#include "base/family.h"
 #include "kernels/vector/elementary.h"
 
 static const tally_about *const *const compiled[] = TALLY_EACH_ISA(tally_loss_members);

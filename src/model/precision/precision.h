@@ -5,6 +5,7 @@
 
 #include "tally/precision.h"
 
+#include "base/family.h"
 #include "kernels/machine/isa.h"
 
 #define PRECISION(name) extern const tally_precision_ops tally_precision_##name;
@@ -23,5 +24,9 @@ unsigned tally_precision_never_slower(void);
 
 /* The fastest precision among such bits; float if there is none. */
 const tally_precision_ops *tally_precision_fastest(unsigned faster);
+
+/* Opens a precision from a spec such as "bf16". Local. */
+tally_status tally_precision_open(tally_precision *p, const char *spec);
+void tally_precision_close(tally_precision *p);
 
 #endif

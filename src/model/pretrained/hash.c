@@ -4,6 +4,7 @@
  * It does not depend on the folder's path, on sharding, or on how config.json is written.
  * Models that release 0.4 could read keep the hash that its runs have recorded. */
 
+#include "base/option.h"
 #include "kernels/quantized/quantized.h"
 #include "model/pretrained/pretrained.h"
 

@@ -3,6 +3,7 @@
 #ifndef TALLY_MODEL_TUNING_ADAPTER_H
 #define TALLY_MODEL_TUNING_ADAPTER_H
 
+#include "base/family.h"
 #include "model/pretrained/pretrained.h"
 
 /* W becomes W + scale B A in each target.  The strings belong to the adapter's options. */

@@ -5,6 +5,8 @@
 
 #include "tally/schedule.h"
 
+#include "base/family.h"
+
 /* The size of a vector.  A clip fills in the field that it needs. */
 typedef struct tally_clip_size {
     double squares, greatest;
@@ -36,5 +38,10 @@ tally_real tally_clip_factor(const tally_clip *c, double norm);
 
 /* The greatest absolute value of v; NAN when there is one in it. */
 double tally_clip_greatest(const tally_real *v, size_t length);
+
+/* spec "none" gives a clip without ops. */
+tally_status tally_clip_open(tally_clip *c, const char *spec);
+void tally_clip_close(tally_clip *c);
+tally_clip_scope tally_clip_scope_of(const tally_clip *c);
 
 #endif

@@ -3,6 +3,7 @@
 #include "optim/estimator/passes.h"
 
 #include "data/compare.h"
+#include "data/source.h"
 #include "model/buffers.h"
 
 #include <assert.h>

@@ -5,6 +5,7 @@
 
 #include "tally/rule.h"
 
+#include "base/family.h"
 #include "kernels/machine/isa.h"
 
 #define RULE(name) extern const tally_rule_ops tally_rule_##name;
@@ -24,5 +25,13 @@ tally_status tally_rule_share(tally_rule_update *apply, tally_rule *r,
 
 /* Whether disjoint spans can be updated at the same time. */
 bool tally_rule_is_elementwise(const tally_rule *r);
+
+/* spec: "adam:beta2=0.99".  The layout must outlive the rule.  Local. */
+tally_status tally_rule_open(tally_rule *r, const char *spec,
+                             const tally_layout *layout);
+void tally_rule_close(tally_rule *r);
+
+/* Before the first step, once w is drawn or read. */
+tally_status tally_rule_start(tally_rule *r, tally_real *w);
 
 #endif

@@ -5,6 +5,8 @@
 
 #include "tally/prox.h"
 
+#include "base/family.h"
+
 #define PROX(name) extern const tally_prox_ops tally_prox_##name;
 #include "optim/prox/list.def"
 #undef PROX
@@ -16,5 +18,13 @@
 
 /* The norm of a group. */
 double tally_prox_norm(size_t count, size_t stride, const tally_real *w);
+
+/* spec "none" gives a prox without ops. */
+tally_status tally_prox_open(tally_prox *p, const char *spec);
+void tally_prox_close(tally_prox *p);
+
+/* Over all tensors that decay; p must have ops.  w: layout->length values.  Local. */
+void tally_prox_apply(const tally_prox *p, const tally_layout *layout, double rate,
+                      tally_real *w);
 
 #endif

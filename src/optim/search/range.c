@@ -4,6 +4,7 @@
 
 #include "tally/option.h"
 
+#include "base/option.h"
 #include "base/text.h"
 
 #include <math.h>

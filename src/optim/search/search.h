@@ -11,6 +11,7 @@
 
 #include "tally/option.h"
 
+#include "base/family.h"
 #include "optim/search/range.h"
 
 enum { TALLY_RUNGS_MOST = 16 };

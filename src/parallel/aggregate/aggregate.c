@@ -2,6 +2,7 @@
 
 #include "parallel/aggregate/aggregate.h"
 
+#include "base/family.h"
 #include "kernels/random/random.h"
 #include "kernels/vector/ranges.h"
 

@@ -5,6 +5,8 @@
 
 #include "tally/attack.h"
 
+#include "base/family.h"
+
 #define ATTACK(name) extern const tally_attack_ops tally_attack_##name;
 #include "parallel/attack/list.def"
 #undef ATTACK
@@ -37,5 +39,23 @@ tally_status tally_attack_delay_trial(const char *spec, tally_comm *comm, uint64
 
 /* Whether its ranks are honest, but late.  All ranks may then have the attack. */
 bool tally_attack_only_delays(const tally_attack_ops *ops);
+
+/* spec    "sign_flip:ranks=3x4"; "none" gives an attack without ops
+ *
+ * Refuses ranks that there are not, and that every rank lies.  Local. */
+tally_status tally_attack_open(tally_attack *a, const char *spec, tally_comm *comm);
+
+/* Takes memory for vectors of layout->length values.  Collective. */
+tally_status tally_attack_prepare(tally_attack *a, const tally_layout *layout,
+                                  uint64_t seed);
+void tally_attack_close(tally_attack *a);
+
+/* The data as this rank sees it: `honest`, or with other labels.  Borrowed from a. */
+const tally_source *tally_attack_source(tally_attack *a, const tally_source *honest);
+
+/* *said <- what this rank says: `honest` itself, or a lie.  honest: length values.
+ * Collective: every rank calls it in every step. */
+tally_status tally_attack_say(tally_attack *a, uint64_t step, tally_real *honest,
+                              tally_real **said);
 
 #endif

@@ -5,6 +5,7 @@
 
 #include "parallel/buckets/comm_timer.h"
 
+#include "comm/comm.h"
 #include "comm/monitor/trace.h"
 #include "comm/usage.h"
 

@@ -6,6 +6,8 @@
 
 #include "parallel/buckets/gradient_sync.h"
 
+#include "parallel/exchange/exchange.h"
+
 #include <string.h>
 
 /* A rate of 0 leaves these residuals in units of gradients, and the next step would divide them by its rate. */

@@ -2,6 +2,7 @@
 
 #include "parallel/codec/codec.h"
 
+#include "base/family.h"
 #include "base/scalar.h"
 #include "kernels/random/random.h"
 #include "kernels/vector/ranges.h"

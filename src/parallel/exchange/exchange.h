@@ -5,6 +5,7 @@
 
 #include "tally/exchange.h"
 
+#include "base/family.h"
 #include "comm/collective/sum.h"
 #include "parallel/rows/reduce.h"
 
@@ -62,5 +63,39 @@ tally_status tally_vote_check_ranks(const void *chosen, size_t ranks);
  * number of ranks.  Local. */
 tally_status tally_exchange_check_ranks(const char *spec, const char *aggregate,
                                         size_t ranks);
+
+/* spec: "vote:tie=coin".  x: zeroed, but for codec, aggregate, the two flags and tamper. The
+ * plan must tile [0, layout->length); every span but the last ends on a multiple of 64.
+ * Collective. */
+tally_status tally_exchange_open(tally_exchange *x, const char *spec, tally_comm *comm,
+                                 const tally_layout *layout, const tally_span *plan,
+                                 size_t plan_count, uint64_t seed);
+void tally_exchange_close(tally_exchange *x);
+
+/* Whether it wants the whole vector as one span: by itself, or for its aggregate. */
+tally_status tally_exchange_is_whole(const char *spec, const char *aggregate,
+                                     bool *whole);
+
+/* ops->room, or NULL where there is none.  Collective. */
+tally_status tally_exchange_room(tally_exchange *x, tally_real **v);
+
+/* ops->part, or all that is left where there is none; agreed: in, what finish gave. */
+tally_span tally_exchange_part(const tally_exchange *x, size_t k, tally_span left,
+                               tally_view *agreed);
+
+/* Bytes this rank sends at a step for the whole plan, as wire says. */
+uint64_t tally_exchange_wire(const tally_exchange *x, uint64_t step);
+
+/* This rank's ledger, when all that was exchanged since open were steps [from, to), of
+ * which from < settled stands for all below it.  *ledger is closed by the caller, also
+ * after TALLY_MEMORY.  Local. */
+tally_status tally_exchange_ledger(const tally_exchange *x, uint64_t from, uint64_t to,
+                                   tally_ledger *ledger);
+
+/* "exact", "modelled", "at most". */
+const char *tally_certainty_name(tally_certainty certainty);
+
+/* Rank 0's becomes the sum over ranks.  Collective. */
+tally_status tally_ledger_gather(tally_ledger *ledger, tally_comm *c);
 
 #endif

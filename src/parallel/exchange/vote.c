@@ -51,6 +51,7 @@
 #include "base/allocation.h"
 #include "base/scalar.h"
 #include "comm/collective/relay.h"
+#include "comm/comm.h"
 #include "comm/progress.h"
 #include "kernels/bits/bits.h"
 #include "kernels/random/random.h"

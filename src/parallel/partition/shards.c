@@ -10,6 +10,7 @@
 #include "base/file.h"
 #include "base/text.h"
 #include "data/sequences.h"
+#include "data/source.h"
 #include "data/sparse_rows.h"
 #include "kernels/random/gamma.h"
 #include "kernels/vector/elementary.h"

@@ -6,6 +6,7 @@
 #include "tally/collective.h"
 #include "tally/source.h"
 
+#include "base/family.h"
 #include "data/shards.h"
 
 /* The shuffled samples that a partition assigns to ranks. */

@@ -7,6 +7,8 @@
 #include "tally/codec.h"
 #include "tally/comm.h"
 
+#include "base/family.h"
+
 typedef struct plugin_context {
     /* Objects with the same owner share a copy of the plug-in's module, and are saved together
      * (state.h).  An object without a context has a copy of its own. */

@@ -44,7 +44,7 @@ def _places() -> Iterator[str]:
     if told or bundled.is_dir():
         yield told or _load_bundled(bundled)
         return
-    names = (f"libtally.so.{SERIES}", "libtally.so")
+    names = (f"libtally.so.{VERSION.partition('.')[0]}", "libtally.so")
     checkout = pathlib.Path(__file__).resolve().parent.parent.parent.parent
     program = shutil.which("tally")
     folders = [checkout / "build/release"] if (checkout / "CMakeLists.txt").exists() else []

@@ -1,3 +1,3 @@
 """The version of the package.  It equals TALLY_VERSION, but a source archive has no C headers."""
 
-VERSION = "1.1.0"
+VERSION = "2.0.0"

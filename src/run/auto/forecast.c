@@ -23,6 +23,7 @@
 #include "run/rows/exchange.h"
 #include "run/step_cost.h"
 #include "train/observer.h"
+#include "train/trainer.h"
 
 #include <math.h>
 #include <stdio.h>

@@ -5,6 +5,7 @@
 #include "base/declaration.h"
 #include "comm/collective/blocking.h"
 #include "comm/collective/reduce.h"
+#include "comm/comm.h"
 #include "comm/measurement.h"
 #include "comm/monitor/watch.h"
 #include "comm/nodes.h"

@@ -16,6 +16,8 @@
 #include "comm/transport/sim/sim.h"
 #include "kernels/gemm/gemm.h"
 #include "kernels/machine/simulated_team.h"
+#include "optim/optimizer/rule.h"
+#include "parallel/exchange/exchange.h"
 #include "train/cost.h"
 #include "train/server/coding.h"
 #include "train/trainer.h"

@@ -19,6 +19,7 @@
 #include "run/internals.h"
 #include "run/setup/reference.h"
 #include "run/setup/transfer.h"
+#include "train/trainer.h"
 
 #include <math.h>
 #include <stdio.h>

@@ -5,6 +5,8 @@
 
 #include "tally/run.h"
 
+#include "base/family.h"
+
 static const tally_option options[] = {
     TALLY_OPTION(TEXT, tally_config, comm, "auto", NULL,
                  "communicator; auto: mpi under a launcher, otherwise self"),

@@ -7,6 +7,7 @@
 #include "comm/monitor/watch.h"
 #include "run/accounting.h"
 #include "run/dist_optimizer/dist_optimizer.h"
+#include "train/local/mix.h"
 #include "train/synchronous/report.h"
 
 #include <inttypes.h>

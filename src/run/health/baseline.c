@@ -24,6 +24,7 @@
 #include "run/metrics/metrics.h"
 #include "run/training/score.h"
 #include "train/observer.h"
+#include "train/trainer.h"
 
 #include <math.h>
 #include <stdio.h>

@@ -22,6 +22,7 @@
 #include "parallel/attack/attack.h"
 #include "run/internals.h"
 #include "train/observer.h"
+#include "train/trainer.h"
 
 #include <inttypes.h>
 #include <math.h>

@@ -18,6 +18,7 @@
 #include "base/allocation.h"
 #include "base/file.h"
 #include "comm/collective/blocking.h"
+#include "comm/comm.h"
 #include "comm/monitor/trace.h"
 #include "comm/monitor/trail.h"
 #include "comm/progress.h"

@@ -9,6 +9,7 @@
 #include "data/holdout.h"
 #include "data/json.h"
 #include "model/model.h"
+#include "optim/optimizer/rule.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/description.h"
 #include "run/config/names.h"
@@ -17,6 +18,7 @@
 #include "train/learner/shared_weights.h"
 #include "train/local/mix.h"
 #include "train/observer.h"
+#include "train/trainer.h"
 
 #include <stdlib.h>
 #include <string.h>

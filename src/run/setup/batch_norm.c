@@ -19,6 +19,7 @@
 #include "train/learner/batch_statistics.h"
 #include "train/observer.h"
 #include "train/task/task.h"
+#include "train/trainer.h"
 
 #include <stdio.h>
 

@@ -1,9 +1,12 @@
 /* distribution.c — opens what distributes a run over ranks. */
 
+#include "comm/comm.h"
 #include "comm/nodes.h"
 #include "comm/two_level.h"
+#include "optim/clip/clip.h"
 #include "optim/optimizer/muon.h"
 #include "optim/penalty/penalty.h"
+#include "parallel/attack/attack.h"
 #include "parallel/buckets/owner_exchange.h"
 #include "parallel/buckets/sharded_exchange.h"
 #include "parallel/exchange/exchange.h"
@@ -19,6 +22,7 @@
 #include "run/setup/stages.h"
 #include "train/learner/learner.h"
 #include "train/local/mix.h"
+#include "train/trainer.h"
 
 #include <stdlib.h>
 

@@ -12,8 +12,11 @@
 #include "base/text.h"
 #include "comm/collective/records/fold.h"
 #include "data/shards.h"
+#include "data/source.h"
 #include "model/forward_gradient.h"
 #include "model/net.h"
+#include "optim/estimator/estimator.h"
+#include "optim/penalty/penalty.h"
 #include "run/balance/global_batch.h"
 #include "run/config/config.h"
 #include "run/data/order.h"
@@ -27,6 +30,7 @@
 #include "run/setup/transfer.h"
 #include "train/observer.h"
 #include "train/task/adversarial/adversarial_training.h"
+#include "train/trainer.h"
 
 #include <stdlib.h>
 #include <string.h>

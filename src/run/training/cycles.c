@@ -18,6 +18,7 @@
 #include "run/training/cycles_state.h"
 #include "run/training/score.h"
 #include "train/observer.h"
+#include "train/trainer.h"
 
 #include <inttypes.h>
 #include <math.h>

@@ -4,6 +4,7 @@
 
 #include "base/scalar.h"
 #include "data/shards.h"
+#include "data/source.h"
 #include "kernels/random/random.h"
 
 enum { MAX_RUNS = 64 }; /* of consecutive samples, in block order */

@@ -5,6 +5,7 @@
  *                                           made by name and it is no part of a layer
  *     all matrices are square "kernel"s     refused: they may be transposed */
 
+#include "base/family.h"
 #include "base/text.h"
 #include "run/weights/match_tensors.h"
 

@@ -12,6 +12,8 @@
 
 #include "run/weights/torch.h"
 
+#include "model/net.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

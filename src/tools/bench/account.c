@@ -13,6 +13,8 @@
 #include "run/training/hooks.h"
 #include "run/usage.h"
 #include "tools/bench/rounds.h"
+#include "train/local/mix.h"
+#include "train/trainer.h"
 
 #include <math.h>
 #include <stdio.h>

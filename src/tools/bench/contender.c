@@ -12,6 +12,7 @@
 
 #include "base/declaration.h"
 #include "base/option.h"
+#include "optim/optimizer/rule.h"
 #include "parallel/buckets/plan.h"
 #include "parallel/exchange/exchange.h"
 

@@ -14,6 +14,8 @@
  * At each size the exchanges take turns (contender.c), so that all see the same
  * machine. */
 
+#include "parallel/exchange/exchange.h"
+
 #include "base/allocation.h"
 #include "base/declaration.h"
 #include "base/scalar.h"

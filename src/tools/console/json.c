@@ -5,6 +5,7 @@
 
 #include "tools/console/json.h"
 
+#include "parallel/exchange/exchange.h"
 #include "run/auto/auto.h"
 #include "run/config/config.h"
 #include "run/evaluation.h"

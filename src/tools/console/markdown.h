@@ -6,6 +6,8 @@
 #include "tally/codec.h"
 #include "tally/option.h"
 
+#include "base/family.h"
+
 #include <stdio.h>
 
 /* Every family, with links to <family>.md. */

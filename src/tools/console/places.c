@@ -5,6 +5,7 @@
 #include "tally/collective.h"
 
 #include "base/declaration.h"
+#include "comm/comm.h"
 #include "comm/nodes.h"
 #include "kernels/machine/topology.h"
 

@@ -31,6 +31,8 @@
 #include "tools/console/cost/usage.h"
 #include "tools/console/split/stages.h"
 #include "tools/console/words.h"
+#include "train/local/mix.h"
+#include "train/trainer.h"
 
 #include <math.h>
 #include <stdlib.h>

@@ -1,6 +1,7 @@
 /* clocks.c — whether the hosts' clocks agree: those of files and logs, not of steps. */
 
 #include "base/digits.h"
+#include "comm/comm.h"
 #include "tools/doctor/doctor.h"
 
 #include <math.h>

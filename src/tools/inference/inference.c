@@ -8,6 +8,7 @@
 
 #include "base/allocation.h"
 #include "base/declaration.h"
+#include "data/source.h"
 #include "data/text/chat/templates.h"
 #include "data/text/text.h"
 #include "model/model.h"

@@ -1,5 +1,6 @@
 /* read_options.c — --read and --data.KEY: options of the source that reads the input. */
 
+#include "base/option.h"
 #include "tools/predict/input.h"
 
 #include <stdio.h>

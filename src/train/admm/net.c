@@ -1,6 +1,8 @@
 /* net.c — which runs can be trained layer by layer: dense layers, with a piecewise
  * linear activation or none between them, and the loss whose last z is solved for. */
 
+#include "model/net.h"
+
 #include "base/declaration.h"
 #include "train/admm/admm.h"
 

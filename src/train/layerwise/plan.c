@@ -3,6 +3,7 @@
 #include "base/declaration.h"
 #include "base/scalar.h"
 #include "base/shares/shares.h"
+#include "model/net.h"
 #include "train/layerwise/layerwise.h"
 #include "train/stages/cut.h"
 

@@ -19,6 +19,7 @@
 #include "model/buffers.h"
 #include "optim/clip/clip.h"
 #include "optim/optimizer/rule.h"
+#include "optim/prox/prox.h"
 #include "train/learner/batch_statistics.h"
 #include "train/learner/fused.h"
 #include "train/learner/host_weights.h"

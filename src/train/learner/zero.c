@@ -12,6 +12,7 @@
 
 #include "train/learner/zero.h"
 
+#include "optim/optimizer/rule.h"
 #include "parallel/buckets/sharded_exchange.h"
 
 #include <stdlib.h>

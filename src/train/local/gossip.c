@@ -11,6 +11,7 @@
  * communicate only where the run logs or saves: the mean of the weights is evaluated
  * and saved, and the metric mix/distance is the distance of the ranks from it. */
 
+#include "parallel/attack/attack.h"
 #include "parallel/plugin/context.h"
 #include "train/cost.h"
 #include "train/learner/byzantine.h"

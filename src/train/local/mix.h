@@ -5,6 +5,8 @@
 
 #include "tally/mix.h"
 
+#include "base/family.h"
+
 #define MIX(name) extern const tally_mix_ops tally_mix_##name;
 #include "train/local/list.def"
 #undef MIX
@@ -37,5 +39,24 @@ const char *gossip_warning(const tally_mix *m);
 
 /* How often the run's exchange was used by the end of a step. */
 uint64_t tally_mix_rounds(const tally_mix *m, uint64_t step);
+
+/* Opens a mix from a spec such as "none". Collective. */
+tally_status tally_mix_open(tally_mix *m, const char *spec, tally_comm *comm,
+                            const tally_layout *layout);
+
+/* Opens a mix within a run, after its learner. A mix with `apart` must be opened this
+ * way. */
+tally_status tally_mix_open_in(tally_mix *m, const char *spec,
+                               const tally_mix_terms *terms);
+void tally_mix_close(tally_mix *m);
+
+/* Returns ops->apart, or false if the mix is not open. Local. */
+bool tally_mix_apart(const tally_mix *m);
+
+/* Calls ops->mix if there is one. Collective. */
+tally_status tally_mix_weights(tally_mix *m, uint64_t step, tally_real *w);
+
+/* Calls ops->differs; false if there is none or the mix is not open. Local. */
+bool tally_mix_differs(const tally_mix *m, uint64_t step);
 
 #endif

@@ -12,6 +12,7 @@
 #include "base/declaration.h"
 #include "comm/nodes.h"
 #include "kernels/vector/arrays.h"
+#include "optim/optimizer/rule.h"
 #include "parallel/exchange/levels.h"
 #include "train/balance/batch_shares.h"
 #include "train/cost.h"

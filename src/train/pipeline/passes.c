@@ -9,6 +9,7 @@
  * end.  Micro-batches add up in the same order as on one rank.  Megatron-LM's interleaving of
  * stages is not implemented. */
 
+#include "comm/comm.h"
 #include "comm/monitor/trace.h"
 #include "train/pipeline/pipeline.h"
 

@@ -2,6 +2,8 @@
 
 #include "train/probe/probe.h"
 
+#include "base/family.h"
+
 #include <assert.h>
 #include <stdlib.h>
 

@@ -11,6 +11,7 @@
 
 #include "tally/rule.h"
 
+#include "optim/optimizer/rule.h"
 #include "train/probe/probe.h"
 
 #include <math.h>

@@ -2,6 +2,8 @@
 
 #include "train/row_server/model.h"
 
+#include "optim/optimizer/rule.h"
+
 #include <stdlib.h>
 
 static tally_status init(tally_objective *f, uint64_t seed, tally_real *w)

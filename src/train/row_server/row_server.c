@@ -10,6 +10,7 @@
 #include "base/system/memory.h"
 #include "comm/collective/records/fold.h"
 #include "comm/collective/reduce.h"
+#include "comm/comm.h"
 #include "train/learner/learner.h"
 #include "train/row_server/worker.h"
 #include "train/synchronous/report.h"

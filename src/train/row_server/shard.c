@@ -10,6 +10,7 @@
 #include "base/scalar.h"
 #include "comm/collective/in_order.h"
 #include "model/sparse/working_set.h"
+#include "optim/optimizer/rule.h"
 #include "optim/rows/row_update.h"
 
 #include <string.h>

@@ -11,6 +11,7 @@
 
 #include "base/scalar.h"
 #include "comm/tags.h"
+#include "data/source.h"
 #include "model/loss/loss.h"
 #include "model/net.h"
 #include "model/score.h"

@@ -9,6 +9,7 @@
 #include "parallel/exchange/levels.h"
 #include "train/cost.h"
 #include "train/local/local.h"
+#include "train/local/mix.h"
 #include "train/synchronous/synchronous.h"
 
 static const tally_option options[] = {

@@ -15,6 +15,7 @@
 
 #include "train/synchronous/synchronous.h"
 
+#include "parallel/exchange/exchange.h"
 #include "train/learner/batch_statistics.h"
 #include "train/learner/host_weights.h"
 #include "train/learner/shared_weights.h"

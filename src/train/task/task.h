@@ -9,6 +9,8 @@
 #include "tally/comm.h"
 #include "tally/objective.h"
 
+#include "base/family.h"
+
 /* What a task is opened with.  The strings last until open returns; all other pointers
  * outlive the objective. */
 typedef struct task_terms {

@@ -3,6 +3,7 @@
 
 #include "data/augment/augment.h"
 #include "data/shards.h"
+#include "data/source.h"
 #include "support/arrays.h"
 #include "support/expect.h"
 #include "support/golden.h"

@@ -6,6 +6,7 @@
 #include "data/detect.h"
 #include "data/scratch.h"
 #include "data/sequences.h"
+#include "data/source.h"
 #include "data/tabular/blocks/statistics.h"
 #include "data/units/grouping.h"
 #include "support/expect.h"

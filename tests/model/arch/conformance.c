@@ -1,5 +1,6 @@
 /* What every model promises as an objective, registered ones included. */
 
+#include "base/family.h"
 #include "kernels/random/random.h"
 #include "support/arrays.h"
 #include "support/expect.h"

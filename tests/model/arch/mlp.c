@@ -1,5 +1,6 @@
 #include "tally/model.h"
 
+#include "model/net.h"
 #include "support/arrays.h"
 #include "support/expect.h"
 #include "support/golden.h"

@@ -3,6 +3,7 @@
 #include "tally/model.h"
 
 #include "kernels/random/random.h"
+#include "model/net.h"
 #include "support/arrays.h"
 #include "support/expect.h"
 #include "support/memory_source.h"

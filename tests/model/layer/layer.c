@@ -1,5 +1,6 @@
 #include "model/layer/layer.h"
 
+#include "base/family.h"
 #include "support/arrays.h"
 #include "support/expect.h"
 #include "support/network.h"

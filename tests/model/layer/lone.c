@@ -2,6 +2,7 @@
 
 #include "model/layer/lone.h"
 
+#include "base/family.h"
 #include "support/arrays.h"
 #include "support/expect.h"
 #include "support/golden.h"

@@ -1,5 +1,6 @@
 /* What every loss promises, registered ones included. */
 
+#include "base/family.h"
 #include "kernels/machine/isa.h"
 #include "kernels/random/random.h"
 #include "model/loss/loss.h"

@@ -5,6 +5,7 @@
 #include "tally/model.h"
 
 #include "graph/plan.h"
+#include "model/net.h"
 #include "support/arrays.h"
 #include "support/expect.h"
 #include "support/memory_source.h"

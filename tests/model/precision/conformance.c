@@ -3,6 +3,8 @@
 
 #include "tally/precision.h"
 
+#include "model/net.h"
+#include "model/precision/precision.h"
 #include "support/arrays.h"
 #include "support/expect.h"
 #include "support/network.h"

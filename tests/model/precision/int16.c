@@ -2,6 +2,7 @@
 
 #include "tally/model.h"
 
+#include "model/net.h"
 #include "model/precision/precision.h"
 #include "support/arrays.h"
 #include "support/expect.h"

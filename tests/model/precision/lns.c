@@ -1,5 +1,6 @@
 #include "tally/precision.h"
 
+#include "model/precision/precision.h"
 #include "support/arrays.h"
 #include "support/expect.h"
 #include "support/golden.h"

@@ -2,6 +2,7 @@
 
 #include "tally/precision.h"
 
+#include "model/precision/precision.h"
 #include "support/arrays.h"
 #include "support/expect.h"
 

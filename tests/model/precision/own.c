@@ -2,6 +2,7 @@
 
 #include "tally/precision.h"
 
+#include "model/net.h"
 #include "support/expect.h"
 #include "support/network.h"
 

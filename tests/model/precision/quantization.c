@@ -3,6 +3,7 @@
 #include "model/precision/quantization.h"
 
 #include "model/net.h"
+#include "model/precision/precision.h"
 #include "support/arrays.h"
 #include "support/expect.h"
 

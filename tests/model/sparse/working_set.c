@@ -4,6 +4,7 @@
 
 #include "kernels/random/random.h"
 #include "model/net.h"
+#include "optim/optimizer/rule.h"
 #include "optim/rows/row_update.h"
 #include "support/expect.h"
 #include "support/memory_source.h"

@@ -1,3 +1,5 @@
+#include "optim/clip/clip.h"
+
 #include "tally/schedule.h"
 
 #include "kernels/gemm/gemm.h"

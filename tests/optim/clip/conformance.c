@@ -3,6 +3,7 @@
 
 #include "tally/schedule.h"
 
+#include "optim/clip/clip.h"
 #include "support/arrays.h"
 #include "support/expect.h"
 

@@ -4,6 +4,7 @@
 #include "tally/estimator.h"
 #include "tally/model.h"
 
+#include "optim/estimator/estimator.h"
 #include "support/arrays.h"
 #include "support/expect.h"
 

@@ -3,6 +3,8 @@
 
 #include "tally/estimator.h"
 
+#include "data/source.h"
+#include "optim/estimator/estimator.h"
 #include "support/arrays.h"
 #include "support/expect.h"
 #include "support/golden.h"

@@ -5,6 +5,7 @@
 #include "tally/model.h"
 
 #include "model/forward_gradient.h"
+#include "optim/estimator/estimator.h"
 #include "support/arrays.h"
 #include "support/expect.h"
 #include "support/golden.h"

@@ -2,6 +2,7 @@
 
 #include "tally/estimator.h"
 
+#include "optim/estimator/estimator.h"
 #include "support/expect.h"
 #include "support/network.h"
 

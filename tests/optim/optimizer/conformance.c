@@ -7,6 +7,7 @@
 #include "kernels/machine/isa.h"
 #include "kernels/random/random.h"
 #include "optim/optimizer/function_oracle.h"
+#include "optim/optimizer/rule.h"
 #include "support/arrays.h"
 #include "support/expect.h"
 

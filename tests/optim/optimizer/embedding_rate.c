@@ -2,6 +2,8 @@
 
 #include "tally/rule.h"
 
+#include "optim/optimizer/rule.h"
+
 #include <criterion/criterion.h>
 #include <criterion/new/assert.h>
 

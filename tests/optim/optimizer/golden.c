@@ -8,6 +8,7 @@
 
 #include "tally/rule.h"
 
+#include "optim/optimizer/rule.h"
 #include "support/expect.h"
 
 #include <math.h>

@@ -2,6 +2,7 @@
 
 #include "tally/rule.h"
 
+#include "optim/optimizer/rule.h"
 #include "support/expect.h"
 #include "support/golden.h"
 

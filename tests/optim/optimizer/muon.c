@@ -1,5 +1,6 @@
 #include "tally/rule.h"
 
+#include "optim/optimizer/rule.h"
 #include "support/expect.h"
 #include "support/golden.h"
 

@@ -2,6 +2,7 @@
 
 #include "optim/optimizer/one_weight.h"
 
+#include "optim/optimizer/rule.h"
 #include "support/expect.h"
 
 void one_weight_open(one_weight *x, const char *spec, double w)

@@ -2,6 +2,7 @@
  * minima. */
 
 #include "optim/optimizer/function_oracle.h"
+#include "optim/optimizer/rule.h"
 #include "support/expect.h"
 #include "support/golden.h"
 

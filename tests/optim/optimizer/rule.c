@@ -1,6 +1,7 @@
 #include "tally/rule.h"
 
 #include "kernels/bits/bits.h"
+#include "optim/optimizer/rule.h"
 #include "support/expect.h"
 
 #include <math.h>

@@ -2,6 +2,7 @@
 
 #include "kernels/bits/bits.h"
 #include "kernels/random/random.h"
+#include "optim/optimizer/rule.h"
 #include "support/expect.h"
 
 #include <math.h>

@@ -1,4 +1,5 @@
 #include "optim/optimizer/function_oracle.h"
+#include "optim/optimizer/rule.h"
 #include "support/expect.h"
 #include "support/golden.h"
 

@@ -3,6 +3,7 @@
 #include "tally/penalty.h"
 
 #include "kernels/random/random.h"
+#include "optim/penalty/penalty.h"
 #include "support/expect.h"
 #include "support/slope.h"
 

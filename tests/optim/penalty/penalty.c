@@ -1,5 +1,6 @@
 #include "tally/penalty.h"
 
+#include "optim/penalty/penalty.h"
 #include "support/expect.h"
 
 #include <math.h>

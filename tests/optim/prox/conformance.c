@@ -3,6 +3,7 @@
 #include "tally/prox.h"
 
 #include "kernels/random/random.h"
+#include "optim/prox/prox.h"
 #include "support/expect.h"
 
 #include <math.h>

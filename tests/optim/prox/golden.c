@@ -5,6 +5,8 @@
 #include "tally/prox.h"
 #include "tally/rule.h"
 
+#include "optim/optimizer/rule.h"
+#include "optim/prox/prox.h"
 #include "support/expect.h"
 
 #include <math.h>

@@ -2,6 +2,7 @@
 
 #include "tally/prox.h"
 
+#include "optim/prox/prox.h"
 #include "support/expect.h"
 
 static void each(const void *options, double rate, size_t count, tally_real *w)

@@ -3,6 +3,7 @@
 
 #include "tally/schedule.h"
 
+#include "optim/schedule/schedule.h"
 #include "support/expect.h"
 
 #include <math.h>

@@ -1,5 +1,6 @@
 #include "tally/schedule.h"
 
+#include "optim/schedule/schedule.h"
 #include "support/expect.h"
 #include "support/golden.h"
 

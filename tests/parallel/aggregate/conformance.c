@@ -5,6 +5,7 @@
 
 #include "tally/aggregate.h"
 
+#include "base/family.h"
 #include "kernels/random/random.h"
 #include "support/arrays.h"
 #include "support/expect.h"

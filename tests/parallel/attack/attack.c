@@ -2,6 +2,7 @@
 
 #include "tally/attack.h"
 
+#include "parallel/attack/attack.h"
 #include "support/expect.h"
 
 #include <math.h>

@@ -4,6 +4,7 @@
 #include "tally/attack.h"
 
 #include "kernels/random/random.h"
+#include "parallel/attack/attack.h"
 #include "support/expect.h"
 
 #include <stdio.h>

@@ -4,6 +4,7 @@
 
 #include "tally/tally.h"
 
+#include "parallel/exchange/exchange.h"
 #include "support/expect.h"
 
 enum { BUCKET = 64, BUCKETS = 3, LENGTH = BUCKET * BUCKETS };

@@ -1,5 +1,6 @@
 #include "parallel/codec/specs.h"
 
+#include "base/family.h"
 #include "kernels/random/random.h"
 
 #include <math.h>

@@ -2,6 +2,8 @@
 
 #include "parallel/exchange/cases.h"
 
+#include "parallel/exchange/exchange.h"
+
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -8,6 +8,7 @@
 #include "base/allocation.h"
 #include "parallel/codec/codec.h"
 #include "parallel/exchange/cases.h"
+#include "parallel/exchange/exchange.h"
 #include "support/expect.h"
 
 #include <math.h>

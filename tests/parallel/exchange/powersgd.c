@@ -3,6 +3,7 @@
 #include "tally/exchange.h"
 
 #include "kernels/random/random.h"
+#include "parallel/exchange/exchange.h"
 #include "support/arrays.h"
 #include "support/expect.h"
 

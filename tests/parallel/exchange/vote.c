@@ -3,7 +3,9 @@
 #include "tally/exchange.h"
 #include "tally/rule.h"
 
+#include "optim/optimizer/rule.h"
 #include "parallel/exchange/cases.h"
+#include "parallel/exchange/exchange.h"
 #include "parallel/exchange/vote_route.h"
 #include "support/expect.h"
 #include "support/golden.h"

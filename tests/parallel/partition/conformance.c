@@ -1,6 +1,7 @@
 /* conformance.c — each training sample belongs to one rank, in the requested
  * proportions. */
 
+#include "data/source.h"
 #include "parallel/partition/shards.h"
 #include "support/expect.h"
 

@@ -2,6 +2,7 @@
 
 #include "run/config/config.h"
 
+#include "base/family.h"
 #include "support/expect.h"
 
 #include <criterion/parameterized.h>

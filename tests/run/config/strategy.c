@@ -1,3 +1,4 @@
+#include "base/family.h"
 #include "run/config/config.h"
 #include "support/expect.h"
 

@@ -6,8 +6,10 @@
 
 #include "base/allocation.h"
 #include "base/allocation_count.h"
+#include "comm/comm.h"
 #include "comm/nodes.h"
 #include "parallel/buckets/plan.h"
+#include "parallel/exchange/exchange.h"
 #include "run/config/config.h"
 #include "run/plan/plan.h"
 #include "run/setup/buckets.h"

@@ -1,5 +1,6 @@
 #include "tools/console/help.h"
 
+#include "base/family.h"
 #include "support/expect.h"
 
 static size_t listed(const char *name)

@@ -1,6 +1,7 @@
 #include "train/balance/token_balance.h"
 
 #include "data/sequences.h"
+#include "data/source.h"
 #include "data/units/ragged.h"
 #include "support/expect.h"
 

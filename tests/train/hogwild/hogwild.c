@@ -1,5 +1,6 @@
 /* hogwild.c — shared weights without a server, on simulated ranks and on one. */
 
+#include "data/source.h"
 #include "support/arrays.h"
 #include "support/errand.h"
 #include "support/expect.h"

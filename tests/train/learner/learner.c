@@ -3,6 +3,7 @@
 #include "train/learner/learner.h"
 
 #include "kernels/gemm/gemm.h"
+#include "parallel/attack/attack.h"
 #include "support/expect.h"
 #include "train/learner/byzantine.h"
 

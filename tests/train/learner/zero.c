@@ -1,5 +1,6 @@
 /* A sharded optimizer against a replicated one whose gradients are added in the same order. */
 
+#include "base/family.h"
 #include "support/errand.h"
 #include "support/expect.h"
 

@@ -4,6 +4,7 @@
 
 #include "support/errand.h"
 #include "support/expect.h"
+#include "train/local/mix.h"
 
 /* Rank r is r higher than it was, except after every fourth step: then all hold 1. */
 static tally_status drift(tally_mix *m, uint64_t step, tally_real *w)

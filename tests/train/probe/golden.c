@@ -1,5 +1,6 @@
 /* golden.c — probes of a small network, against reference values, on one rank and two. */
 
+#include "base/option.h"
 #include "support/arrays.h"
 #include "support/expect.h"
 #include "support/reference.h"

@@ -1,5 +1,6 @@
 /* quadratics.c — probes of f(w) = 1/2 sum of h_i w_i^2, whose answers are known. */
 
+#include "base/family.h"
 #include "support/arrays.h"
 #include "support/expect.h"
 #include "train/probe/probe.h"

@@ -1,6 +1,7 @@
 /* samples.c — probes that compare samples, against per-sample Hessians and
  * gradients. */
 
+#include "base/option.h"
 #include "support/arrays.h"
 #include "support/expect.h"
 #include "support/reference.h"

@@ -3,6 +3,7 @@
 
 #include "train/server/coding.h"
 
+#include "data/source.h"
 #include "run/example.h"
 #include "support/errand.h"
 #include "support/expect.h"

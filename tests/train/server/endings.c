@@ -1,5 +1,6 @@
 /* endings.c — runs that end without an update, by --early-stop, or within a round. */
 
+#include "base/family.h"
 #include "run/example.h"
 #include "support/errand.h"
 #include "support/expect.h"

@@ -1,5 +1,6 @@
 /* overlap.c — workers that compute while their pushes and pulls travel. */
 
+#include "data/source.h"
 #include "run/example.h"
 #include "support/errand.h"
 #include "support/expect.h"

@@ -2,6 +2,7 @@
 
 #include "data/tabular/blocks/dense_table.h"
 
+#include "base/option.h"
 #include "base/text.h"
 #include "data/blocks/cache.h"
 #include "data/blocks/group.h"

@@ -22,6 +22,7 @@
 #include "run/metrics/metrics.h"
 #include "run/resume/changes.h"
 #include "train/observer.h"
+#include "train/trainer.h"
 
 #include <inttypes.h>
 #include <math.h>

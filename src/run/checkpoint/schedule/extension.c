@@ -7,6 +7,7 @@
 #include "run/checkpoint/schedule/extension.h"
 
 #include "data/json.h"
+#include "optim/schedule/schedule.h"
 #include "run/checkpoint/description.h"
 #include "train/learner/learner.h"
 #include "train/observer.h"

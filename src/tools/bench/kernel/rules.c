@@ -6,6 +6,7 @@
 
 #include "tally/rule.h"
 
+#include "optim/optimizer/rule.h"
 #include "tools/bench/kernel/kernel.h"
 
 typedef struct task {

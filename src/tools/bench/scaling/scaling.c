@@ -17,6 +17,7 @@
 #include "tools/bench/scaling/subset.h"
 #include "tools/console/json.h"
 #include "tools/console/plugin/flag.h"
+#include "train/trainer.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -6,6 +6,7 @@
 
 #include "base/status.h"
 #include "comm/collective/blocking.h"
+#include "comm/comm.h"
 #include "comm/monitor/watch.h"
 #include "comm/subset.h"
 #include "run/auto/hosts.h"

@@ -9,6 +9,7 @@
 #include "base/scalar.h"
 #include "kernels/vector/arrays.h"
 #include "model/score.h"
+#include "optim/clip/clip.h"
 #include "train/learner/fused.h"
 #include "train/server/store/serve.h"
 #include "train/server/worker/local.h"

@@ -10,6 +10,7 @@
 #include "tally/source.h"
 
 #include "base/allocation.h"
+#include "base/family.h"
 
 typedef struct tally_adversary tally_adversary;
 

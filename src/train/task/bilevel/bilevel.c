@@ -13,6 +13,7 @@
  * Hessian-vector product covers the samples of all ranks and sends as much as a
  * gradient. */
 
+#include "data/source.h"
 #include "model/buffers.h"
 #include "optim/wrapper.h"
 #include "train/synchronous/lockstep.h"

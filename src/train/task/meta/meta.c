@@ -11,6 +11,7 @@
 
 #include "base/scalar.h"
 #include "comm/collective/records/fold.h"
+#include "model/net.h"
 #include "optim/wrapper.h"
 #include "train/synchronous/lockstep.h"
 #include "train/task/meta/adapt.h"

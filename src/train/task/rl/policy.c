@@ -23,6 +23,7 @@
 #include "comm/tags.h"
 #include "train/pace.h"
 #include "train/synchronous/report.h"
+#include "train/task/rl/environment/environment.h"
 #include "train/task/rl/gaussian_process.h"
 #include "train/trainer.h"
 

@@ -6,6 +6,7 @@
 #include "tally/exchange.h"
 
 #include "comm/collective/choice.h"
+#include "parallel/exchange/exchange.h"
 #include "support/expect.h"
 #include "train/cost.h"
 

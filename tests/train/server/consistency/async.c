@@ -1,5 +1,6 @@
 /* async.c — against the dullest code that applies gradients in a known order. */
 
+#include "data/source.h"
 #include "support/errand.h"
 #include "support/expect.h"
 

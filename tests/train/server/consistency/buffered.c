@@ -1,5 +1,6 @@
 /* buffered.c — BASGD against a direct implementation, and under attack. */
 
+#include "data/source.h"
 #include "support/errand.h"
 #include "support/expect.h"
 #include "train/async_stats.h"

@@ -1,5 +1,6 @@
 /* conformance.c — what every consistency promises, whatever the servers. */
 
+#include "base/family.h"
 #include "run/example.h"
 #include "support/errand.h"
 #include "support/expect.h"

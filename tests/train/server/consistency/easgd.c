@@ -1,5 +1,6 @@
 /* easgd.c — elastic averaging and Downpour against the dullest code. */
 
+#include "data/source.h"
 #include "kernels/random/random.h"
 #include "support/errand.h"
 #include "support/expect.h"

@@ -1,3 +1,4 @@
+#include "data/source.h"
 #include "support/errand.h"
 #include "support/expect.h"
 

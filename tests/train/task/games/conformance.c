@@ -2,6 +2,7 @@
 
 #include "tally/tally.h"
 
+#include "base/family.h"
 #include "support/arrays.h"
 #include "support/expect.h"
 #include "train/task/games/game.h"

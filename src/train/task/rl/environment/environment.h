@@ -5,6 +5,8 @@
 
 #include "tally/environment.h"
 
+#include "base/family.h"
+
 #define ENVIRONMENT(name) extern const tally_environment_ops tally_environment_##name;
 #include "train/task/rl/environment/list.def"
 #undef ENVIRONMENT
@@ -12,5 +14,9 @@
 /* The `begin` of a game with a single move. */
 void environment_begin_stateless(const tally_environment *e, tally_chance *chance,
                                  double *state);
+
+/* Opens an environment from a spec such as "pole:velocities=false". Local. */
+tally_status tally_environment_open(tally_environment *e, const char *spec);
+void tally_environment_close(tally_environment *e);
 
 #endif
