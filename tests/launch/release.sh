@@ -13,8 +13,8 @@ mkdir "$work/clone" && cd "$work/clone" || exit 1
 version=$(sed -n 's/^version: //p' CITATION.cff)
 mkdir -p docs tests/install tests/compat/1/runs/a "tests/release/${version%.*}"
 echo "{}" >"tests/release/${version%.*}/outputs.json"
-echo "- **${version%.*}** Rebuild your programs." >docs/upgrading.md
-echo "soname='libtally.so.${version%.*}'" | gzip >tests/install/abi.xml.gz
+echo "## From 0.0 to ${version%.*}" >docs/upgrading.md
+echo "soname: libtally.so.${version%%.*}" >tests/install/abi.txt
 echo "{\"version\": \"$version\"}" >tests/compat/1/runs/a/manifest.json
 export BUILT=build/release/dist/$version
 cat >launch/test <<'END'
@@ -62,11 +62,11 @@ sed -i 's/tally_version_minor = /&1/' include/tally/tally.F90
 refuses_commit "tally.F90 does not have the version"
 sed -i "s/$version/$version-dev/" include/tally/tally.h
 refuses_commit "is not MAJOR.MINOR.PATCH"
-for entry in "- **${version%.*}1** Rebuild." "- **${version%.*}** " "- **0.0** Rebuild, as for **${version%.*}** too."; do
+for entry in "## From 0.0 to ${version%.*}1" "## From ${version%.*} to 0.0" "From 0.0 to ${version%.*}"; do
     echo "$entry" >docs/upgrading.md
-    refuses_commit "has no entry"
+    refuses_commit "has no section"
 done
-echo "soname='libtally.so.0.0'" | gzip >tests/install/abi.xml.gz
+echo "soname: libtally.so.0" >tests/install/abi.txt
 refuses_commit "check-abi --renew"
 sed -i "s/$version/0.0.0/" tests/compat/1/runs/a/manifest.json
 refuses_commit "has no run"
