@@ -27,7 +27,7 @@ if(MPI_C_FOUND AND BUILD_SHARED_LIBS)
 endif()
 tally_check(install_compat TIER ci NEEDS tally_product SECONDS 70 COMMAND ${here}/check-compat ${PROJECT_BINARY_DIR}
   ENVIRONMENT CC=${CMAKE_C_COMPILER} ${program_environment})
-tally_check(install_compat-python TIER ci USES torch debian-torch NEEDS tally_product SECONDS 70
+tally_check(install_compat-python TIER ci USES torch NEEDS tally_product SECONDS 70
   COMMAND ${here}/check-compat ${PROJECT_BINARY_DIR} --python ENVIRONMENT CC=${CMAKE_C_COMPILER} ${program_environment})
 
 set(wheels ${PROJECT_BINARY_DIR}/dist/${PROJECT_VERSION})

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# earlier-releases.sh [--record | PROGRAM...] — small programs observe what they did under earlier releases: see
+# earlier-releases.sh [--record | PROGRAM...] — small programs observe what they did under the last release: see
 # release/compare.py.  By hand, it takes the program and the library of build/release.
 # shellcheck source=tests/program/lib.sh
 . "$(dirname "$0")/../program/lib.sh"

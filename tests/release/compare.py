@@ -1,10 +1,10 @@
-"""compare.py [--record] [PROGRAM...]: compares this build with the recorded outputs of earlier releases.
+"""compare.py [--record] [PROGRAM...]: compares this build with the recorded outputs of the last release.
 
-The folder of a release, such as 0.8, has:
+The folder of a release, such as 1.1, has:
 
     outputs.json    what the programs of programs.py have observed; never edited
     plans.txt       its tests/run/plan/table.txt; never edited
-    differences     how later releases differ on purpose, from it and from those before it
+    differences     how later releases differ from it on purpose
 
 An entry of `differences` is one or more lines with the name of an observation, in which * matches any text, and then
 an indented reason.  TALLY is the program, and `import tally` must find the package of the same build.  --record writes
@@ -88,21 +88,17 @@ def failures(outputs, plans, folder=HERE):
     """Yields the differences that are not listed, and the entries for which there is no difference."""
     releases = sorted((path.parent for path in folder.glob("*/outputs.json")),
                       key=lambda path: [int(number) for number in path.name.split(".")])
-    is_complete, intended = set(outputs) == set(programs.PROGRAMS), []
-    if not releases:
-        yield f"{folder} has no recorded release"
-    for release in reversed(releases):
-        recorded = json.loads((release / "outputs.json").read_text(encoding="utf-8"))
-        recorded = {name: value for name, value in recorded.items() if is_complete or name in outputs}
-        found = dict(differences({**recorded, "plan": read_plans(release / "plans.txt")}, {**outputs, "plan": plans}))
-        listed = read_intended(release / "differences")
-        intended += listed
-        for name, change in found.items():
-            if not any(matches(pattern, name) for pattern in intended):
-                yield f"since {release.name}: {name} {change}"
-        for pattern in listed if is_complete else ():
-            if not any(matches(pattern, name) for name in found):
-                yield f"{release.name}/differences lists {pattern}, which does not differ"
+    release, is_complete = releases[-1], set(outputs) == set(programs.PROGRAMS)
+    recorded = json.loads((release / "outputs.json").read_text(encoding="utf-8"))
+    recorded = {name: value for name, value in recorded.items() if is_complete or name in outputs}
+    found = dict(differences({**recorded, "plan": read_plans(release / "plans.txt")}, {**outputs, "plan": plans}))
+    intended = read_intended(release / "differences")
+    for name, change in found.items():
+        if not any(matches(pattern, name) for pattern in intended):
+            yield f"since {release.name}: {name} {change}"
+    for pattern in intended if is_complete else ():
+        if not any(matches(pattern, name) for name in found):
+            yield f"{release.name}/differences lists {pattern}, which does not differ"
 
 
 def record(outputs):

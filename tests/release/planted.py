@@ -8,19 +8,19 @@ from pathlib import Path
 
 import compare
 
-RECORD = compare.HERE / "0.8"
+RECORD = compare.HERE / "1.1"
 
 
 class Planted(unittest.TestCase):
     def setUp(self):
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        shutil.copytree(RECORD, self.folder / "0.8")
+        shutil.copytree(RECORD, self.folder / "1.1")
         self.intend("")
         self.outputs = {**dict.fromkeys(compare.programs.PROGRAMS), **json.loads((RECORD / "outputs.json").read_text())}
         self.plans = compare.read_plans(RECORD / "plans.txt")
 
     def intend(self, text):
-        (self.folder / "0.8/differences").write_text(text)
+        (self.folder / "1.1/differences").write_text(text)
 
     def expect(self, *texts):
         found = list(compare.failures(self.outputs, self.plans, self.folder))
@@ -37,18 +37,18 @@ class Planted(unittest.TestCase):
     def test_breaks(self):
         self.outputs["column-real"]["inputs"].pop()
         self.outputs["column-dates"]["task"] = "regression"
-        self.outputs["column-missing"]["onnx"]["scores"]["client of 0.8"] -= 0.1
+        self.outputs["column-missing"]["onnx"]["scores"]["client"] -= 0.1
         self.outputs["target"]["eval"]["keys"].remove(".r2: number")
         self.outputs["graph"]["predict"].append("node")
         self.outputs["resume"] = {"error": "refused"}
-        self.plans["--data digits"]["epochs"] = "11"
-        self.expect("column-real/inputs was", "column-dates/task was", "client of 0.8 has fallen", ".r2: number is missing",
+        self.plans["--data digits"]["epochs"] = "1"
+        self.expect("column-real/inputs was", "column-dates/task was", "client has fallen", ".r2: number is missing",
                     "graph/predict was", "resume/error refused", "plan/--data digits/epochs was")
 
     def test_a_listed_difference_needs_a_reason_and_must_exist(self):
         self.intend("plan/--data digits/ep*\n    A reason.\n")
         self.expect("which does not differ")
-        self.plans["--data digits"].update(epochs="11", rate="1")
+        self.plans["--data digits"].update(epochs="1", rate="1")
         self.expect("plan/--data digits/rate")
         self.intend("plan/*\n")
         self.assertRaisesRegex(SystemExit, "has no reason", self.expect)

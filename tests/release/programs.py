@@ -129,10 +129,10 @@ def export():
                      for side, tensors in (("inputs", session.get_inputs()), ("outputs", session.get_outputs()))}
 
 
-def encode(column, text, knows_indicators):
-    """As the manual's client does.  That of 0.7 knew no indicators."""
+def encode(column, text):
+    """As the manual's client does."""
     if not text:
-        return math.nan if knows_indicators and "indicator" in column else column.get("empty", -1)
+        return math.nan if "indicator" in column else column.get("empty", -1)
     if "date" in column:
         return pandas.Timestamp(text).timestamp() // 3600
     if "words" not in column:
@@ -146,12 +146,9 @@ def client_scores(session):
     used = [column for column in schema["columns"] if "ignored" not in column]
     with open("test.csv") as file:
         rows = list(csv.DictReader(file))
-    scores = {}
-    for name, knows_indicators in ("client of 0.7", False), ("client of 0.8", True):
-        x = np.array([[encode(c, row[c["name"]], knows_indicators) for c in used] for row in rows], np.float32)
-        predicted = session.run(None, {"columns": x})[0].argmax(1)
-        scores[name] = float(np.mean([schema["label"]["words"][k] == row["y"] for k, row in zip(predicted, rows)]))
-    return scores
+    x = np.array([[encode(column, row[column["name"]]) for column in used] for row in rows], np.float32)
+    predicted = session.run(None, {"columns": x})[0].argmax(1)
+    return {"client": float(np.mean([schema["label"]["words"][k] == row["y"] for k, row in zip(predicted, rows)]))}
 
 
 def documents(result):
