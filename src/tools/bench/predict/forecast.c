@@ -235,20 +235,15 @@ static void write_goodput(bench_predictor *b)
     for (size_t i = 0; i < b->ranks.count; i++)
         bench_goodput_write(&b->table, &j->failure_model, &b->plan, &b->cluster,
                             (int)b->ranks.at[i]);
-    note(b,
-         "each process fails every %g hours; recovery takes %g s from a "
-         "snapshot, %g s from a checkpoint",
-         j->failure_model.between / 3600, j->failure_model.takeover,
-         j->failure_model.restart);
-    note(b,
-         "saving a checkpoint takes %g s; with local steps a failure stops "
-         "one of %llu learner%s",
-         j->failure_model.save, (unsigned long long)j->failure_model.learners,
-         tally_text_plural(j->failure_model.learners));
-    note(b, "published goodput of 1.2 million simulated chips "
-            "(arXiv:2604.21428): 27 %% synchronous, 88 %% with");
-    note(b, "fault-tolerant learners; --failures 8760 --takeover 33 "
-            "approximates that setting");
+    note(
+        b,
+        "each process fails every %g hours; a restart takes %g s, and saving a checkpoint %g s",
+        j->failure_model.between / 3600, j->failure_model.restart,
+        j->failure_model.save);
+    note(
+        b,
+        "published goodput of 1.2 million simulated chips (arXiv:2604.21428): 27 %% synchronous;");
+    note(b, "--failures 8760 --restart 33 --save 0 approximates that setting");
 }
 
 void bench_forecast_write(bench_predictor *b, cli_style style)

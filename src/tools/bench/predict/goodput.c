@@ -6,17 +6,11 @@
  * and r the failure rate (Daly 2006, A higher order estimate of the optimum checkpoint
  * interval).  A failure can also occur during a save or a recovery.
  *
- *     synchronous, snapshots     c: copy the weights, send as much to a neighbor; R: takeover
- *     synchronous, checkpoints   c: save; R: restart
- *     local steps                as with snapshots, but r is the rate of one learner's
- *                                processes, and the other learners continue
- *
- * The model assumes a spare for each lost process, and ignores simultaneous failures of neighbors. */
+ * Every failure restarts the whole job from its last checkpoint, with a spare for the lost process. */
 
 #include "tools/bench/predict/goodput.h"
 
 #include "base/text.h"
-#include "tools/console/sizes.h"
 
 #include <math.h>
 
@@ -32,25 +26,19 @@ static tally_status read_seconds(const char *name, const char *text, double fall
 tally_status bench_failures_read(const bench_failure_flags *words,
                                  bench_failures *failure_model)
 {
-    const bool has_details =
-        words->takeover || words->restart || words->save || words->learners;
+    const bool has_details = words->restart || words->save;
 
     if (!words->failures && has_details)
-        return TALLY_FAIL(
-            OPTION, "--takeover, --restart, --save and --learners need --failures, the "
-                    "hours between failures of a process, as in --failures 1000");
+        return TALLY_FAIL(OPTION,
+                          "--restart and --save need --failures, the "
+                          "hours between failures of a process, as in --failures 1000");
     TALLY_TRY(read_seconds("failures", words->failures, 0, &failure_model->between));
     if (words->failures && !(failure_model->between > 0))
         return TALLY_FAIL(OPTION, "failures=%s is not in (0, 1e9) hours",
                           words->failures);
     failure_model->between *= 3600;
-    TALLY_TRY(read_seconds("takeover", words->takeover, 1, &failure_model->takeover));
     TALLY_TRY(read_seconds("restart", words->restart, 60, &failure_model->restart));
-    TALLY_TRY(read_seconds("save", words->save, 10, &failure_model->save));
-    failure_model->learners = 8;
-    return words->learners ? cli_sizes_count("learners", words->learners, 1, 1 << 24,
-                                             &failure_model->learners)
-                           : TALLY_OK;
+    return read_seconds("save", words->save, 10, &failure_model->save);
 }
 
 double bench_goodput(double interval, double cost, double stop, double rate)
@@ -84,35 +72,14 @@ double bench_goodput_steps(double step, double cost, double stop, double rate,
 }
 
 const cli_column bench_goodput_columns[] = {
-    {"ranks",             "ranks",         8,   0},
-    {"exchange",          "exchange",      -27, 0},
-    {"step_ms",           "step ms",       10,  3},
-    {"failure_every_s",   "MTBF s",        10,  1},
-    {"guards",            "snapshots %",   11,  1},
-    {"guard_steps",       "every steps",   11,  0},
-    {"checkpoints",       "checkpoints %", 13,  1},
-    {"checkpoint_steps",  "every steps",   11,  0},
-    {"local_steps",       "local steps %", 13,  1},
-    {"local_guard_steps", "every steps",   11,  0},
-    {NULL,                NULL,            0,   0},
+    {"ranks",            "ranks",         8,   0},
+    {"exchange",         "exchange",      -27, 0},
+    {"step_ms",          "step ms",       10,  3},
+    {"failure_every_s",  "MTBF s",        10,  1},
+    {"checkpoints",      "checkpoints %", 13,  1},
+    {"checkpoint_steps", "every steps",   11,  0},
+    {NULL,               NULL,            0,   0},
 };
-
-/* A snapshot copies the weights and sends a state of the same size to a neighbor. */
-static double snapshot_seconds(const bench_plan *p, const bench_cluster *c, int ranks)
-{
-    const tally_network net = bench_network_of(c, ranks);
-    double bytes = (double)p->job.sizes.weights * sizeof(tally_real);
-
-    return 2 * bytes / p->core.memory +
-           tally_message_seconds(
-               net.link[c->node ? TALLY_BETWEEN_NODES : TALLY_WITHIN_NODE], bytes);
-}
-
-static void write_share(cli_table *t, double share, double steps)
-{
-    cli_table_number(t, 100 * share);
-    cli_table_number(t, steps);
-}
 
 /* The given method, or else the fastest without local steps. */
 static const bench_step *choose_row(const bench_step *rows, int count)
@@ -130,19 +97,15 @@ void bench_goodput_write(cli_table *t, const bench_failures *l, const bench_plan
                          const bench_cluster *c, int ranks)
 {
     bench_step rows[BENCH_METHODS_MAX];
-    double rate = ranks / l->between, copy = snapshot_seconds(p, c, ranks);
-    double guard = (double)l->guard_steps, save = (double)l->save_steps, local = guard;
-
     const bench_step *row = choose_row(rows, bench_steps(p, c, ranks, rows));
-    double step = row->step, learners = fmin((double)l->learners, ranks);
+    const double rate = ranks / l->between;
+    double steps = (double)l->save_steps;
+
     cli_table_number(t, ranks);
     cli_table_text(t, row->name);
-    cli_table_number(t, 1e3 * step);
+    cli_table_number(t, 1e3 * row->step);
     cli_table_number(t, 1 / rate);
-    double share = bench_goodput_steps(step, copy, l->takeover, rate, &guard);
-    write_share(t, share, guard);
-    share = bench_goodput_steps(step, l->save, l->restart, rate, &save);
-    write_share(t, share, save);
-    share = bench_goodput_steps(step, copy, l->takeover, rate / learners, &local);
-    write_share(t, share, local);
+    cli_table_number(
+        t, 100 * bench_goodput_steps(row->step, l->save, l->restart, rate, &steps));
+    cli_table_number(t, steps);
 }

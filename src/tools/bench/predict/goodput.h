@@ -8,17 +8,15 @@
 
 /* The failure model; times in seconds. */
 typedef struct bench_failures {
-    double between;  /* mean time between failures of one process */
-    double takeover; /* until the survivors run a failed process's ranks */
-    double restart;  /* until a failed job trains again */
-    double save;     /* of a checkpoint */
-    uint64_t guard_steps, save_steps; /* between two saves; 0: the optimum */
-    uint64_t learners; /* groups with local steps; a failure stops only its own */
+    double between;      /* mean time between failures of one process */
+    double restart;      /* until a failed job trains again */
+    double save;         /* of a checkpoint */
+    uint64_t save_steps; /* between two saves; 0: the optimum */
 } bench_failures;
 
 /* The values of the flags; NULL: not given. */
 typedef struct bench_failure_flags {
-    const char *failures, *takeover, *restart, *save, *learners;
+    const char *failures, *restart, *save;
 } bench_failure_flags;
 
 /* Parses the flags; without --failures, `between` is 0.  Returns TALLY_OPTION. */

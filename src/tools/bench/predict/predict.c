@@ -294,8 +294,7 @@ static const bench_topic topic = {
         "  mpirun --hostfile hosts tally bench predict --parameters 25M --compute 0.2 --html costs.html\n"
         "  tally bench predict --ranks 8 --link 100mbit,20ms --strategy sparseloco --mix.every 20\n"
         "  tally bench predict --pipeline 4 --ranks 4,8 --link 100mbit,50us --model.hidden 512x512x512\n"
-        "  tally bench predict --ranks 1200000 --failures 8760 --takeover "
-        "33 --link 400gbit,5us\n",
+        "  tally bench predict --ranks 1200000 --failures 8760 --restart 33 --save 0 --link 400gbit,5us\n",
     .takes = takes,
     .read = read_values,
     .run = on_rank,
@@ -337,13 +336,9 @@ tally_status bench_predict(cli_failure *failure, int count, char *const *words)
                                 "no time for encoding, decoding or TCP"                                                                             },
         {"failures",        &j.failure_flags.failures, NULL,               "HOURS",
                                 "mean time between failures of a process; predicts goodput"                                                         },
-        {"takeover",        &j.failure_flags.takeover, NULL,               "X",
-                                "seconds until the survivors take over a failed process's ranks (1)"                                                },
         {"restart",         &j.failure_flags.restart,  NULL,               "X",
                                 "seconds to restart a failed job (60)"                                                                              },
         {"save",            &j.failure_flags.save,     NULL,               "X",           "seconds to save a checkpoint (10)"},
-        {"learners",        &j.failure_flags.learners, NULL,               "N",
-                                "independent groups with local steps; a failure stops one (8)"                                                      },
         CLI_PLUGIN_FLAG,
         BENCH_LAST_FLAGS(j.call),
     };

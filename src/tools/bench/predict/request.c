@@ -111,12 +111,15 @@ static tally_status read_rate(const char *name, const char *words, double *rate)
     return TALLY_OK;
 }
 
-/* Moves an interval from the run's options to *steps: the measuring run saves nothing. */
+/* Moves an interval from the run's options to *steps, where the shortest wins: the measuring run saves
+ * nothing. */
 static void take_interval(bench_request *j, const char *name, uint64_t *steps)
 {
     const char *text = json_string_value(json_object_get(j->options, name));
+    uint64_t given;
 
-    if (!text || !tally_text_count(text, steps)) return;
+    if (!text || !tally_text_count(text, &given)) return;
+    if (given && (!*steps || given < *steps)) *steps = given;
     json_object_set_new(j->options, name, json_string("0"));
 }
 
@@ -139,7 +142,7 @@ static tally_status refuse_unmodelled(const bench_request *j)
                 "%s has no cost model; simulate it with tally bench train --comm sim",
                 tally_option_flag(names[i], flag));
     }
-    if ((f->guard_steps || f->save_steps) && !(f->between > 0))
+    if (f->save_steps && !(f->between > 0))
         return TALLY_FAIL(
             OPTION,
             "--snapshot-every and --checkpoint-every are predicted only with --failures");
@@ -153,7 +156,7 @@ tally_status bench_request_read(bench_request *j)
     TALLY_TRY(read_links(j));
     TALLY_TRY(choose_table(j));
     TALLY_TRY(bench_failures_read(&j->failure_flags, &j->failure_model));
-    take_interval(j, "guard", &j->failure_model.guard_steps);
+    take_interval(j, "guard", &j->failure_model.save_steps);
     take_interval(j, "checkpoint_every", &j->failure_model.save_steps);
     TALLY_TRY(refuse_unmodelled(j));
     TALLY_TRY(read_rate("matmul", j->product_words, &j->given.core.products));
