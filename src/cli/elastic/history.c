@@ -2,6 +2,8 @@
 
 #include "cli/elastic/history.h"
 
+#include "tally/tally.h"
+
 #include "base/printable.h"
 #include "cli/elastic/channel.h"
 
@@ -42,7 +44,6 @@ void history_close(history *h)
 {
     json_decref(h->events);
     json_decref(h->options);
-    json_decref(h->manual_options);
 }
 
 void history_adopt(history *h, const json_t *stored)
@@ -91,10 +92,10 @@ void history_add(history *h, bool prints, const char *format, ...)
 
 json_t *history_json(const history *h)
 {
-    return json_pack("{s:i, s:s, s:s, s:I, s:I, s:I, s:I, s:I, s:s, s:O*, s:O}",
-                     "format", 1, "id", h->id, "command", h->command, "term",
-                     (json_int_t)h->term, "launch", (json_int_t)h->launch, "ranks",
-                     (json_int_t)h->ranks, "saved", (json_int_t)h->saved, "threads",
-                     (json_int_t)h->threads, "kernels", h->kernels, "options",
-                     h->options, "events", h->events);
+    return json_pack("{s:i, s:s, s:s, s:s, s:I, s:I, s:I, s:I, s:I, s:s, s:O*, s:O}",
+                     "format", 1, "version", TALLY_VERSION, "id", h->id, "command",
+                     h->command, "term", (json_int_t)h->term, "launch",
+                     (json_int_t)h->launch, "ranks", (json_int_t)h->ranks, "saved",
+                     (json_int_t)h->saved, "threads", (json_int_t)h->threads, "kernels",
+                     h->kernels, "options", h->options, "events", h->events);
 }

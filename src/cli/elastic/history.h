@@ -17,13 +17,8 @@ typedef struct history {
     int64_t term; /* of the supervisor; each one has a higher term than those before */
     int64_t launch; /* launches so far */
     int64_t ranks;
-    int64_t threads;        /* of a rank, as -n auto has chosen them; else 0 */
-    json_t *options;        /* resolved, of a command without --resume; else NULL */
-    json_t *manual_options; /* the same as release 0.6 resolved them, or NULL */
-    bool omits_dropout;     /* that release inherited it */
-    bool derives_precision; /* that command names none, so a stored run keeps its own */
-    /* A stored parameter server likewise keeps its clipping, whose default was another in 0.7. */
-    bool derives_clip;
+    int64_t threads; /* of a rank, as -n auto has chosen them; else 0 */
+    json_t *options; /* resolved, of a command without --resume; else NULL */
     char kernels[MAX_KERNELS_BYTES]; /* of the host on which the run began */
     int64_t saved; /* the step of the last checkpoint that had its copies */
     json_t *events;

@@ -2,6 +2,8 @@
 
 #include "cli/elastic/admission.h"
 
+#include "tally/tally.h"
+
 #include "cli/elastic/policy/identity.h"
 #include "cli/elastic/policy/placement.h"
 #include "run/config/config.h"
@@ -62,9 +64,9 @@ Test(admission, prefers_a_host_with_this_run_and_refuses_one_with_another)
 
 static json_t *holding(const char *id, int term, int step, const char *rate)
 {
-    return json_pack("{sbsis{sssisis[]s{ss}}}", "holds", true, "step", step, "history",
-                     "id", id, "term", term, "saved", step, "events", "options", "rate",
-                     rate);
+    return json_pack("{sbsis{sssssisis[]s{ss}}}", "holds", true, "step", step,
+                     "history", "id", id, "version", TALLY_VERSION, "term", term,
+                     "saved", step, "events", "options", "rate", rate);
 }
 
 Test(admission, continues_the_furthest_run_with_the_same_options)
@@ -87,68 +89,22 @@ Test(admission, continues_the_furthest_run_with_the_same_options)
     history_close(&run_history);
 }
 
-/* The same arguments may name a run file that has changed. */
-static bool accepts_other_clip(const char *strategy, const char *clip)
+/* The same arguments may name a run file that has changed, or get other defaults. */
+Test(admission, compares_only_the_arguments_of_a_run_of_another_version)
 {
-    elastic_job command = {.folder = "run"};
-    history h;
+    json_auto_t *hello = holding("stored", 1, 10, "0.5");
+    json_t *stored = json_object_get(hello, "history");
     char difference[MAX_DIFFERENCE_BYTES];
 
-    history_open(&h, "any");
-    expect_ok(tally_run_set(&command.settings, "strategy", strategy));
-    if (clip) expect_ok(tally_run_set(&command.settings, "clip", clip));
-    expect_ok(tally_config_resolve(&command.settings));
-    expect_ok(identity_resolve(&h, &command));
-    json_auto_t *stored =
-        json_pack("{ssso}", "command", h.command, "options", json_copy(h.options));
-
-    json_object_set_new(json_object_get(stored, "options"), "clip",
-                        json_string("norm:scope=local,max=1,order=2"));
-    const bool matches = identity_matches(&h, stored, difference);
-
-    history_close(&h);
-    tally_config_close(&command.settings);
-    return matches;
-}
-
-Test(admission, accepts_another_clip_only_as_the_default_of_a_server)
-{
-    cr_assert(accepts_other_clip("async", NULL));
-    cr_assert(not(accepts_other_clip("async", "norm:max=5")));
-    cr_assert(not(accepts_other_clip("allreduce", NULL)));
-}
-
-/* Release 0.8 stored no key uneven. */
-static bool accepts_admm_without_uneven(const char *trainer)
-{
-    elastic_job command = {.folder = "run"};
-    history h;
-    char difference[MAX_DIFFERENCE_BYTES];
-
-    history_open(&h, "any");
-    expect_ok(tally_run_set(&command.settings, "trainer", trainer));
-    expect_ok(tally_config_resolve(&command.settings));
-    expect_ok(identity_resolve(&h, &command));
-    json_auto_t *stored =
-        json_pack("{ssso}", "command", h.command, "options", json_copy(h.options));
-    const char *spec = json_string_value(json_object_get(h.options, "trainer"));
-    const char *key = strstr(spec, ",uneven=");
-
-    cr_assert(key != NULL);
-    json_object_set_new(json_object_get(stored, "options"), "trainer",
-                        json_sprintf("%.*s%s", (int)(key - spec), spec,
-                                     key + 1 + strcspn(key + 1, ",")));
-    const bool matches = identity_matches(&h, stored, difference);
-
-    history_close(&h);
-    tally_config_close(&command.settings);
-    return matches;
-}
-
-Test(admission, gives_a_new_key_of_a_stored_trainer_its_default)
-{
-    cr_assert(accepts_admm_without_uneven("admm:nu=0.02"));
-    cr_assert(not(accepts_admm_without_uneven("admm:nu=0.02,uneven=true")));
+    history_open(&run_history, "same");
+    run_history.options = json_pack("{ss}", "rate", "0.1");
+    json_object_set_new(stored, "command", json_string("same"));
+    cr_assert(not(identity_matches(&run_history, stored, difference)));
+    json_object_del(stored, "version");
+    cr_assert(identity_matches(&run_history, stored, difference));
+    json_object_set_new(stored, "command", json_string("other"));
+    cr_assert(not(identity_matches(&run_history, stored, difference)));
+    history_close(&run_history);
 }
 
 Test(admission, gives_faster_hosts_more_work)

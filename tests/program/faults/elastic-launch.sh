@@ -48,13 +48,6 @@ grep -q "not bit-identical" grown/elastic.json || fail "no note on the bits"
 expect 7 "code 7; that would repeat" "${elastic[@]}" -n 2 train "${tiny[@]}" --lr 1e30 --output diverged
 expect 9 "already holds the run of another command" "${elastic[@]}" -n 2 train "${tiny[@]}" --output diverged
 
-# ---- a stored run keeps its precision, whatever the default is ----
-
-for flag in --precision=float --quiet; do
-    "${elastic[@]}" -n 1 train "${tiny[@]}" --steps 2 $flag --output stored >out 2>err || fail "with $flag: $(<err)"
-    grep -q '"compute": *"float"' out || fail "the precision with $flag: $(<out)"
-done
-
 # ---- a job goes back once, however often it is started ----
 
 "${elastic[@]}" -n 1 train "${tiny[@]}" --steps 4 --checkpoint-every 2 --output back >out 2>err || fail "$(<err)"
@@ -66,24 +59,14 @@ for output in back fork; do
 done
 [ -d back/abandoned-1/checkpoints/step-000000000004 ] || fail "the later checkpoint is not set aside"
 
-# ---- a run of release 0.6 keeps its fixed defaults, which either flag selected ----
+# ---- the same command continues a run of another version, which had other defaults ----
 
-for flag in --lr=0.001 --optimizer=adamw; do
-    earlier=(-n 1 train --data digits --model mlp:hidden=8 --steps 2 --quiet --json "$flag" --output "earlier$flag")
-    "${elastic[@]}" "${earlier[@]}" --recipe manual >first 2>err || fail "with $flag: $(<err)"
-    python3 - "earlier$flag/elastic.json" <<'PYTHON' || fail "no history with $flag"
-import json, pathlib, sys
-path = pathlib.Path(sys.argv[1])
-history = json.loads(path.read_text())
-del history["options"]["plan_version"]
-history["options"]["recipe"] = "auto"
-path.write_text(json.dumps(history))
-PYTHON
-    "${elastic[@]}" "${earlier[@]}" >out 2>err || fail "again with $flag: $(<err)"
-    for name in rule rate schedule; do
-        [[ $(nested options $name <out) == "$(nested options $name <first)" ]] || fail "another $name with $flag: $(<out)"
-    done
-done
+earlier=(-n 1 train "${tiny[@]}" --steps 2 --output upgraded)
+"${elastic[@]}" "${earlier[@]}" >out 2>err || fail "$(<err)"
+sed -i '/"version"/d; s/"seed": "1"/"seed": "7"/' upgraded/elastic.json
+expect 9 "run of another command" "${elastic[@]}" "${earlier[@]}" --seed 7
+"${elastic[@]}" "${earlier[@]}" >out 2>err || fail "after an upgrade: $(<err)"
+grep -q "launch 2 runs .* from step 2" upgraded/elastic.json || fail "the run has not continued: $(<err)"
 
 # ---- a killed process, under a wrapper; the discovery script lists the host only later ----
 
@@ -140,7 +123,7 @@ flock run/lock env TALLY_SUPERVISION="-1 8 0 0 0" "$TALLY" train --resume run --
 
 expect 0 "warning: .*does not cover --precision bf16" "${elastic[@]}" -n 1 train "${tiny[@]}" --steps 2 --precision bf16 \
     --output uncovered
-# The command of a run without it, as those of 0.5 are, does not turn it on.
+# The command of a run without it does not turn it on.
 "$TALLY" train "${tiny[@]}" --steps 2 --output earlier >out
 TALLY_SUPERVISION="-1 1 0 0 0" "$TALLY" train "${tiny[@]}" --steps 4 --output earlier >out
 [ "$(field reproducible <out)" = false ] || fail "a stored run has become reproducible: $(<out)"
