@@ -166,8 +166,6 @@ if(MPI_C_FOUND)
   tally_mpi_test(mpi_cases_moves_alone RANKS 2 4 COMMAND mpi_cases moves_alone mpi:progress=thread
     IN sanitize tsan)
   tally_mpi_test(mpi_cases_hosted RANKS 2 3 COMMAND mpi_cases all hosted:ranks=5 IN double sanitize tsan)
-  tally_mpi_test(mpi_cases_guarded RANKS 2 COMMAND mpi_cases all hosted:ranks=5,guard=true
-    IN double sanitize tsan)
   tally_mpi_test(mpi_host RANKS 2 COMMAND mpi_host IN sanitize)
   tally_mpi_test(mpi_host_single RANKS 2 COMMAND mpi_host single IN sanitize)
   tally_mpi_test(mpi_host_away RANKS 2 COMMAND mpi_host away IN sanitize EXITS 6
@@ -553,7 +551,7 @@ tally_program_test(wireguard TIER all USES hosts wireguard SECONDS 40)
 foreach(name ledger nodes ssh host-votes)
   tally_program_test(${name} TIER all USES hosts SECONDS 40 NEEDS mpi_cases)
 endforeach()
-tally_program_test(partition TIER all USES hosts ALONE NEEDS mpi_cases)
+tally_program_test(partition TIER all USES hosts ALONE)
 tally_program_test(slurm TIER all USES slurm ALONE NEEDS mpi_cases)
 tally_program_test(preemption TIER all USES slurm ALONE ${with_file_faults} PROPERTIES TIMEOUT 1500)
 tally_program_test(nfs-verbs TIER all USES virtual-cluster ALONE PROPERTIES TIMEOUT 2400)

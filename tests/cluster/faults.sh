@@ -2,7 +2,8 @@
 # Faults that are planted: each is named in one sentence, with the ranks concerned, and
 # the run ends.  bench/faults/planted-faults has those that take longer.
 . "$(dirname "$0")/../program/lib.sh"
-. "$(dirname "$0")/guard-lib.sh"
+
+logged() { grep -qs -- "$1" "$work"/err*; }
 
 run="train --data digits --model mlp:hidden=8 --batch 32 --steps 20 --threads 1 --quiet"
 launcher=${MPIEXEC%% *}

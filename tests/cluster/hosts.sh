@@ -2,7 +2,8 @@
 # Between hosts: every announced byte crosses the links, and nothing else to speak of; the
 # weights are those of one host.  Where namespaces cannot be made it is skipped (77).
 . "$(dirname "$0")/../program/lib.sh"
-. "$(dirname "$0")/guard-lib.sh"
+
+logged() { grep -qs -- "$1" "$work"/err*; }
 
 cluster=$(dirname "$0")/../../launch/cluster
 export TALLY_LINK=1gbit,50us # a measurement of the links would add to their counters
@@ -85,16 +86,6 @@ kill -USR1 "$(process tally 1)"
 wait $!
 code=$?
 [ $code -eq 75 ] || fail "a run that was stopped and went on: exit $code, $(tail -c 300 "$work/err")"
-
-# The process of another host is killed: the others take its ranks over.
-rm -f "$work/err"
-timeout 100 "$cluster" mpirun $recovery -n 3 "$TALLY" train $training $endless >"$work/out" 2>"$work/err" &
-await has_trained 25
-kill -9 "$(process tally 3)"
-await logged "2 of 3 processes are left"
-kill -USR1 "$(process tally 1)"
-wait $!
-check_run "without the process of host 3"
 
 # Hosts for one command end with it, and its code is theirs.
 CLUSTER=w$$ "$cluster" with 2 none -n 2 "$TALLY" train $wide --steps 1 >"$work/out" || fail "with 2 hosts: exit $?"

@@ -1,73 +1,102 @@
 #!/usr/bin/env bash
-# Processes that are killed: the others take over their ranks, and end with the weights of the
-# undisturbed run.
+# --snapshot-every on one host: tally launch restarts the run after the loss of a process, and it ends with the weights
+# of the undisturbed run.  partition.sh loses a host.
+# shellcheck source=tests/program/lib.sh
 . "$(dirname "$0")/../program/lib.sh"
-. "$(dirname "$0")/guard-lib.sh"
 
-case $MPIEXEC in
-*mpiexec.mpich* | "") exit 77 ;; # which end all ranks with one
-esac
+[ -n "$MPIEXEC" ] || skip "there is no mpirun"
+unset MPIEXEC
+cd "$work" || exit 1
+export TMPDIR=$work
+common=(--data digits --model mlp:hidden=24 --batch-size 8 --seed 3 --threads 1 --schedule constant)
+# The error feedback of topk, and a shard of the optimizer, belong to single ranks.
+compressed=("${common[@]}" --ranks 6 --exchange gather --compression topk)
+sharded=("${common[@]}" --ranks 6 --optimizer adam --zero)
+endless=(--trainer.nap 0.01 --steps 1000000 --log-every 1)
 
-start() { # OPTIONS...
-    rm -rf "$work/err" "$work/run"
+start() { # ARGUMENTS... of tally launch
     mark
-    MPIEXEC=${MPIEXEC%% *} timeout 300 "$TALLY" launch -n 3 --oversubscribe --bind-to none \
-        train $training "$@" >"$work/out" 2>"$work/err" </dev/null &
+    timeout --foreground -k 5 300 "$TALLY" launch -n 3 --host-timeout 60 "$@" >out 2>err </dev/null &
     launcher=$!
 }
+has_saved() { grep -qs '"saved": [1-9]' "$@"; }
+has_temporary_checkpoint() { has_saved tally-run-*/elastic.json; }
+has_temporary_folder() { compgen -G 'tally-run-*' >/dev/null; }
 
-# lose SIGNAL "PROCESSES" SURVIVOR OPTIONS...
+# lose SIGNAL "PROCESSES": the next launch continues from a checkpoint.
 lose() {
-    local pids=() what="SIG$1 to process $2" p
-    start $endless "${@:4}"
-    await has_trained 25
+    local pids=() p
     for p in $2; do pids+=("$(rank_process "$p")"); done
-    kill "-$1" "${pids[@]}" || fail "no process $2: $(tail -n 3 "$work/err")"
-    await logged "$((3 - ${#pids[@]})) of 3 processes are left"
-    kill -USR1 "$(rank_process "$3")"
-    wait "$launcher"
-    local code=$?
-    [ "$code" = 75 ] || fail "$what: exit $code, expected 75: $(tail -n 5 "$work/err")"
-    check_run "$what"
-    ! grep -E "starting from step|resumed from" "$work/err" || fail "$what: two steps are reported"
+    kill "-$1" "${pids[@]}" || fail "no process $2: $(tail -n 3 err)"
+    await grep -q "launch 2 runs .* from step [1-9]" err
 }
 
-# mpirun returns 0 under recovery, even if no process is left.
-start $endless
-await has_trained 5
-kill -KILL "$(rank_process 0)" "$(rank_process 1)" "$(rank_process 2)"
-wait "$launcher" && fail "all processes were killed, but tally launch returns 0"
-logged "no rank reported the end of the run" || fail "all processes were killed: $(tail -n 3 "$work/err")"
+# stop_and_compare FOLDER OPTIONS...: it has the weights of an undisturbed run, and each step once in its metrics.
+stop_and_compare() {
+    local checkpoint steps
+    kill -TERM "$launcher"
+    wait "$launcher"
+    (($? == 75)) || fail "the stopped job did not return 75: $(tail -n 5 err)"
+    checkpoint=$(cd "$1" && printf '%s\n' checkpoints/step-* | tail -n 1)
+    steps=$((10#${checkpoint##*-}))
+    rm -rf undisturbed
+    "$TALLY" train "${@:2}" --steps "$steps" --comm sim:ranks=6 --quiet --output undisturbed 2>log || fail "$(<log)"
+    cmp {"$1",undisturbed}/"$checkpoint/weights.safetensors" || fail "$*: other weights"
+    sed -n 's|^{"step":\([0-9]*\),"name":"train/loss".*|\1|p' "$1/metrics.jsonl" | cmp - <(seq "$steps") ||
+        fail "$*: the metrics do not have each of $steps steps once"
+}
 
-lose KILL 0 1
-! logged "from step 0" || fail "the snapshot was not used: $(<"$work/err")"
-lose KILL 0 2 --checkpoint-every 5
-lose KILL "0 1" 2 # confirmed deaths need no quorum
-lose STOP 0 1 --patience 3
+# ---- with the key in a run file, and then in the stored run ----
 
-# A lost shard of the optimizer comes back from its snapshot.
-compressed=$training
-training="${training% --exchange*} --optimizer adam --zero"
-lose KILL 1 0
-training=$compressed
+echo "snapshot-every = 10" >run.ini
+start --survive train run.ini "${sharded[@]}" "${endless[@]}" --output run
+await has_saved run/elastic.json
+lose KILL "0 1"
+stop_and_compare run "${sharded[@]}"
+start train --resume run
+await grep -q "launch 3 runs" err
+stop_and_compare run "${sharded[@]}"
 
-# Snapshots after every step take much of the time, and their replicas travel in several chunks.
-training+=" --model mlp:hidden=600x600"
-lose KILL 2 0 --guard 1 --trainer.nap 0
-training=$compressed
+# ---- without --output: an interrupted run is kept ----
 
-# To the end, without a run folder, with long blocks of a ring under way, which the wire does not
-# copy.
-training+=" --exchange allreduce --codec fp32 --model mlp:hidden=1024 --steps 50 --json"
-whole=$("$TALLY" train $training --quiet --comm sim:ranks=6 | field final_weights_xxh3)
-hold_rank 1 70 0.002 # its two ranks are in step 35
-start --ranks 6 --guard 10 --trainer.nap 0.002
-await test -e "$work/held"
-kill -KILL "$(rank_process 1)"
-wait "$launcher" || fail "without process 1: exit $?: $(tail -n 5 "$work/err")"
-logged "2 of 3 processes are left" || fail "nothing said of process 1: $(<"$work/err")"
-[ -n "$whole" ] && [ "$(field final_weights_xxh3 <"$work/out")" = "$whole" ] ||
-    fail "other weights without process 1: $(tail -n 5 "$work/err")"
+start train "${compressed[@]}" "${endless[@]}" --snapshot-every 10
+await has_temporary_checkpoint
+folder=$(echo "$work"/tally-run-*)
+[ "$(stat -c %a "$folder")" = 700 ] || fail "others may read $folder"
+lose KILL "0 1 2"
+stop_and_compare "$folder" "${compressed[@]}"
+grep -q -- "--resume $folder" err || fail "the folder is not named: $(<err)"
+rm -r "$folder"
 
-expect 2 "snapshot-every cannot be used with --comm sim" "$TALLY" train $training --guard 10 --comm sim:ranks=6
+# ---- without --output, to the end: the weights are those of the command without the option ----
+
+short=(train "${common[@]}" --steps 50 --trainer.nap 0.002 --json)
+whole=$("$TALLY" launch -n 3 "${short[@]}" --quiet 2>/dev/null | field final_weights_xxh3)
+hold_rank 1 35 0.002
+start "${short[@]}" --snapshot-every 10
+unset LD_PRELOAD
+await test -e held
+await has_temporary_checkpoint
+lose KILL 1
+wait "$launcher" || fail "without process 1: exit $?: $(tail -n 5 err)"
+grep -q "launch 2 runs .* from step 30," err || fail "more than 10 steps are lost: $(<err)"
+[[ -n $whole && $(field final_weights_xxh3 <out) == "$whole" ]] || fail "other weights without process 1"
+! has_temporary_folder || fail "a finished run has left its temporary folder"
+
+# ---- a job script that is repeated with more steps ----
+
+for steps in 4 8; do
+    expect 0 "from step $((steps - 4))," "$TALLY" launch -n 1 --host-timeout 60 train "${common[@]}" --snapshot-every 3 \
+        --checkpoint-every 2 --keep 9 --steps $steps --auto-resume repeated
+done
+[[ -d repeated/checkpoints/step-000000000002 && -d repeated/checkpoints/step-000000000008 ]] ||
+    fail "the checkpoints of the repeated job: $(ls repeated/checkpoints)"
+
+# ---- refusals and failures ----
+
+expect 2 "snapshot-every needs .* tally launch" "$TALLY" train "${common[@]}" run.ini
+expect 2 "remove --comm" "$TALLY" launch train "${common[@]}" --snapshot-every 10 --comm sim:ranks=6
+expect 2 "cannot be used with" "$TALLY" launch -n 2 train --data digits --snapshot-every 10 --trainer server
+expect 7 "that would repeat" "$TALLY" launch -n 1 --host-timeout 60 train "${common[@]}" --snapshot-every 1000 --lr 1e30
+! has_temporary_folder || fail "a run without a checkpoint has left its temporary folder"
 finish

@@ -97,13 +97,15 @@ finds ok udp "datagrams reach all ranks"
 finds ok mtu "wg0 has an MTU of 1420, and such packets pass"
 
 cluster link --rate 100mbit --latency 20ms
-# --snapshot-every sends heartbeats.
 options=(--data digits --strategy vote --steps 10 --seed 3 --threads 1 --quiet --json)
-[[ $("$MPIEXEC" --version) == *HYDRA* ]] || options+=(--snapshot-every 5)
 launch --interface 10.9.0.0/24 train "${options[@]}" >out 2>err || fail "training: exit $?: $(<err)"
 ! grep WARNING err || fail "a warning"
 near=$(ranks 2 train "${options[@]}" | field final_weights_xxh3)
 [ "$(field hosts <out) $(field final_weights_xxh3 <out)" = "2 $near" ] || fail "one host has $near, the sites: $(<out)"
+
+# A parameter server gets heartbeats.
+launch --interface 10.9.0.0/24 train --data digits --trainer server --steps 10 --threads 1 --quiet 2>err ||
+    fail "a server: exit $?: $(<err)"
 
 # One datagram outside the tunnel ends the capture, and shows that it would see others.
 count() { tcpdump -n -r capture "$1" 2>/dev/null | wc -l; }

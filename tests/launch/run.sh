@@ -276,8 +276,8 @@ code=$?
     echo "FAIL: of an mpirun that stays: $code, $said" >&2
     failures=$((failures + 1))
 }
-sed -i 's/:a6/:e0/' "$work/stays"
-said=$(LAUNCH_GRACE=1 MPIEXEC=$work/stays timeout 30 "$run" --host $two train --snapshot-every 5 2>&1)
+sed -i 's/echo @tally-report:a6/printf "@tally-report:%s\\n" r0 e0/' "$work/stays"
+said=$(LAUNCH_GRACE=1 MPIEXEC=$work/stays timeout 30 "$run" --host $two --survive train --strategy async 2>&1)
 code=$?
 [[ $code == 0 && $said == *"mpirun is still waiting for a lost host"* ]] || {
     echo "FAIL: of an mpirun that stays after a finished run: $code, $said" >&2

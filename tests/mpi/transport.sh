@@ -57,9 +57,7 @@ if (($(nproc) >= 2)); then
 fi
 
 # Virtual ranks complete their last sends.
-for option in --ranks=4 --snapshot-every=1; do
-    "${mpirun[@]}" -n 2 env "LD_PRELOAD=$1" "$TALLY" "${train[@]}" $option >out 2>err || fail "$option: $(<err)"
-done
+"${mpirun[@]}" -n 2 env "LD_PRELOAD=$1" "$TALLY" "${train[@]}" --ranks 4 >out 2>err || fail "--ranks: $(<err)"
 
 # with_port COMMAND...: on a host with an active InfiniBand port whose counter stands still.
 with_port() {

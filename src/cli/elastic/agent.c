@@ -6,7 +6,8 @@
  *     kill       kill all ranks, and admit none
  *     history    store it
  *     suspend    stop the ranks and wait, without a timeout, for the next message
- *     exit       as after the loss of the supervisor: kill all ranks and exit
+ *     exit       as after the loss of the supervisor: kill all ranks and exit; it may ask to
+ *                remove a temporary run folder
  *
  * Other messages are passed on, in both directions.  The socket is a Unix socket, and takes
  * only processes of the same user that know the job's token. */
@@ -21,6 +22,7 @@
 #include "cli/elastic/agent/storage.h"
 #include "cli/elastic/channel.h"
 #include "cli/elastic/roles.h"
+#include "cli/sync/files/disk.h"
 #include "kernels/machine/placement.h"
 #include "kernels/machine/topology.h"
 #include "train/balance/speed.h"
@@ -54,7 +56,7 @@ typedef struct agent {
     int64_t launch; /* whose ranks are admitted; 0: none */
     wrapper *wrappers;
     size_t count, capacity;
-    bool exits, is_suspended;
+    bool exits, removes_folder, is_suspended;
 } agent;
 
 socklen_t agent_address(const char *key, struct sockaddr_un *address)
@@ -173,6 +175,7 @@ static void take_from_supervisor(agent *a, json_t *message)
         peers_take(&a->peers, message, &a->supervisor))
         return;
     a->exits |= message_is(message, "exit");
+    a->removes_folder |= json_is_true(json_object_get(message, "removes"));
     if (message_is(message, "prepare") || message_is(message, "kill")) {
         kill_ranks(a);
         json_decref(a->pending);
@@ -285,6 +288,8 @@ static tally_status greet(agent *a)
         return TALLY_FAIL(FILE, "cannot enter %s: %s", directory, strerror(errno));
     TALLY_TRY(take_socket(a));
     a->storage.folder = message_text(a->hello, "folder");
+    if (json_is_true(json_object_get(a->hello, "temporary")))
+        TALLY_TRY(storage_make_private(&a->storage));
     return describe_host(a);
 }
 
@@ -308,6 +313,7 @@ tally_status elastic_agent(void)
     for (kill_ranks(&a); a.count > 0; poll(NULL, 0, 1))
         serve_wrappers(&a);
     storage_close(&a.storage);
+    if (a.removes_folder) disk_remove(a.storage.folder);
     if (a.listener >= 0) close(a.listener);
     channel_close(&a.supervisor);
     json_decref(a.hello);

@@ -159,9 +159,10 @@ tally_status host_connect(host_table *t, host *h)
     compose(&command, t, h);
     TALLY_TRY(child_start_protected(&h->shell, &command, CHILD_DIALOG, SIGHUP));
     channel_open(&h->agent, h->shell.out, h->shell.in);
-    channel_send(&h->agent, "{s:s, s:s, s:s, s:s, s:s?, s:b, s:f}", "type", "hello",
-                 "key", t->key, "token", t->token, "directory", here, "folder",
-                 t->job->folder, "resumes", t->job->resumes, "timeout",
+    channel_send(&h->agent, "{s:s, s:s, s:s, s:s, s:s?, s:b, s:b, s:f}", "type",
+                 "hello", "key", t->key, "token", t->token, "directory", here, "folder",
+                 t->job->folder, "resumes", t->job->resumes, "temporary",
+                 t->job->plan->request->has_temporary_output, "timeout",
                  t->job->timeout);
     h->state = HOST_CONNECTING;
     h->is_excluded = false;
@@ -235,11 +236,12 @@ void host_exclude(host_table *t, host *h, const char *reason)
     host_disconnect(h);
 }
 
-void hosts_close(host_table *t)
+void hosts_close(host_table *t, bool removes_folder)
 {
     const double deadline = tally_running_seconds() + (t->job ? t->job->timeout : 0);
 
-    EACH_HOST(h, t) channel_send(&h->agent, "{s:s}", "type", "exit");
+    EACH_HOST(h, t)
+    channel_send(&h->agent, "{s:s, s:b}", "type", "exit", "removes", removes_folder);
     EACH_HOST(h, t)
     {
         while (h->state == HOST_READY && !child_has_ended(&h->shell) &&

@@ -56,8 +56,8 @@ typedef struct host_table {
 
 void hosts_open(host_table *t, const elastic_job *job, history *h);
 
-/* Waits a moment for the agents to end their ranks and exit. */
-void hosts_close(host_table *t);
+/* Waits a moment for the agents to end their ranks, perhaps remove the run folder, and exit. */
+void hosts_close(host_table *t, bool removes_folder);
 
 /* Hosts may move in memory. */
 tally_status hosts_take_list(host_table *t, const host_list *list);

@@ -20,6 +20,8 @@
 #include "cli/elastic/roles.h"
 #include "cli/launch/firewall.h"
 #include "cli/launch/monitor/signals.h"
+#include "cli/sync/files/disk.h"
+#include "data/messages/advice.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -36,6 +38,11 @@ static void finish(supervisor *s, int code)
 {
     s->done = true;
     s->code = code;
+}
+
+static bool is_temporary(const supervisor *s)
+{
+    return s->job.folder && s->job.plan->request->has_temporary_output;
 }
 
 /* ---- hosts ---- */
@@ -209,7 +216,9 @@ static tally_status wait_for_hosts(supervisor *s)
         return TALLY_OK;
     }
     return TALLY_FAIL(NETWORK, "%s after %g s (--host-wait)%s", lack, s->job.wait,
-                      s->history.saved ? "; the same command resumes the run" : "");
+                      s->history.saved && !is_temporary(s)
+                          ? "; the same command resumes the run"
+                          : "");
 }
 
 static tally_status find_run(supervisor *s)
@@ -326,7 +335,7 @@ static void conclude(supervisor *s)
         s->exclusions = 0;
     }
     launch_end(s);
-    if (kind == OUTCOME_FINISHED && s->job.folder)
+    if (kind == OUTCOME_FINISHED && s->job.folder && !is_temporary(s))
         history_add(&s->history, !s->job.quiet,
                     "the run has finished; host %s has all of %s",
                     s->hosts.at[l.first_host].entry.name, s->job.folder);
@@ -440,7 +449,7 @@ static tally_status supervise(supervisor *s)
 }
 
 /* The agents end their ranks before the results are fetched. */
-static tally_status close_hosts(supervisor *s, tally_status status)
+static tally_status close_hosts(supervisor *s, tally_status status, bool removes_folder)
 {
     SCOPED_COMMAND ready = {0};
     char first[HOST_NAME_BYTES] = "", reason[1024];
@@ -453,7 +462,7 @@ static tally_status close_hosts(supervisor *s, tally_status status)
     }
     if (s->done && !s->code)
         memcpy(first, s->hosts.at[s->launch.first_host].entry.name, sizeof first);
-    hosts_close(&s->hosts);
+    hosts_close(&s->hosts, removes_folder);
     if (!s->job.plan->sync) return status;
     sync_relay_close(&s->files.current, true);
     signals_begin_fetch();
@@ -475,7 +484,18 @@ tally_status elastic_supervise(const launch_plan *plan, int *code)
     hosts_open(&s.hosts, &s.job, &s.history);
     if (!status) status = supervise(&s);
     mpirun_abandon(&s.mpirun);
-    status = close_hosts(&s, status);
+    const bool is_resumable =
+        (status || s.code) &&
+        (s.max_saved > 0 || s.launch.outcome.kind == OUTCOME_STOPPED);
+
+    if (is_temporary(&s) && is_resumable)
+        fprintf(
+            stderr,
+            "tally launch: the temporary run folder is kept; continue with train --resume %s\n",
+            TALLY_QUOTED(s.job.folder));
+    status = close_hosts(&s, status, is_temporary(&s) && !is_resumable);
+    if (is_temporary(&s) && !is_resumable && plan->sync)
+        disk_remove(s.job.folder); /* what was fetched */
     mpirun_close(&s.mpirun);
     discovery_close(&s.discovery);
     partition_close(&s.partitions);

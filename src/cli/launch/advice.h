@@ -16,10 +16,10 @@ void advise_on_failure(const launch_plan *p, const char *errors);
 size_t advice_filter(char *bytes, size_t n);
 
 /* Ranks print it only if their launcher does not. */
-#define RANK_LOSS_ADVICE                                                                   \
-    "after the loss of a rank, a run that has an --output can continue from its last "     \
-    "checkpoint: with train --resume RUN, or automatically under tally launch --elastic; " \
-    "train --snapshot-every N recovers without a restart, and --strategy async under "     \
-    "tally launch --survive continues without a dead worker"
+#define RANK_LOSS_ADVICE                                                                  \
+    "after the loss of a rank, a run that has an --output can continue from its last "    \
+    "checkpoint: with train --resume RUN, or automatically under tally launch --elastic " \
+    "or with --snapshot-every N; --strategy async under tally launch --survive "          \
+    "continues without a dead worker"
 
 #endif

@@ -47,6 +47,7 @@ typedef struct launch_request {
     const char *discovery_script;
     uint64_t min_hosts, max_restarts;
     double host_timeout, host_wait;
+    bool has_snapshots, has_temporary_output; /* see cli/elastic/snapshots.h */
 
     mpirun_option *options;
     size_t option_count, option_capacity;

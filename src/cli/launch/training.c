@@ -41,9 +41,9 @@ tally_status training_read(const launch_request *r, cli_run_file *file,
     *flags = (training_flags){0};
     TALLY_TRY(cli_arguments_read(&grammar, (int)(r->program.count - first),
                                  r->program.words + first, request));
-    /* An elastic job continues its run without --resume. */
-    TALLY_TRY(first_start_auto_resume(request, flags->auto_resume, !r->elastic,
-                                      &flags->resume));
+    /* --elastic continues its run without --resume. */
+    TALLY_TRY(first_start_auto_resume(request, flags->auto_resume,
+                                      !r->elastic || r->has_snapshots, &flags->resume));
     if (!network.hosts && !network.ranks_per_host) return TALLY_OK;
     return TALLY_FAIL(
         OPTION,

@@ -52,11 +52,9 @@ static int count_ranks(const launch_plan *p)
 
 static bool keeps_to_its_blocks(const tally_run *run)
 {
-    static const char *const words[] = {"pipeline",      "balance",
-                                        "batch_shares",  "batch_schedule",
-                                        "ranks",         "guard",
-                                        "probe",         "estimator",
-                                        "owned_samples", "pretrained_classifier"};
+    static const char *const words[] = {
+        "pipeline", "balance",   "batch_shares",  "batch_schedule",       "ranks",
+        "probe",    "estimator", "owned_samples", "pretrained_classifier"};
     const settings *s = run->config;
     const setting *strategy = tally_settings_winner(s, "strategy");
 

@@ -81,7 +81,7 @@ void auto_keep_better(auto_plan *best, auto_plan plan)
 /* Under --survive, a run has servers if it can. */
 static size_t first_method(const auto_conditions *c)
 {
-    const bool survives = c->facts && c->facts->survives && !c->request->options->guard;
+    const bool survives = c->facts && c->facts->survives;
 
     return survives && isfinite(c->timings.work[AUTO_SERVER]) ? AUTO_SERVER : c->base;
 }

@@ -143,8 +143,8 @@ static const tally_option options[] = {
     TALLY_OPTION(COUNT, tally_config, bucket, "1024", "[1, 1e9]",
                  "gradient bucket size in KiB"),
     TALLY_OPTION(COUNT, tally_config, guard, "0", NULL,
-                 "steps between in-memory checkpoints, from which the run recovers "
-                 "when a process dies; 0: off"),
+                 "steps between checkpoints, from which tally launch restarts the run "
+                 "when a process or a host is lost; 0: off"),
     TALLY_OPTION(
         COUNT, tally_config, checkpoint_every, "0", NULL,
         "steps between checkpoints; 0: every 10 minutes, and after epochs that are not too short"),

@@ -356,8 +356,7 @@ static const option_terms terms[] = {
      "rejects task own_objective: only supervised training of --model is split into stages\n"
      "rejects estimator adversary probe: it needs the whole model on one rank\n"
      "rejects attack: attacks are made by ranks that hold the whole model\n"
-     "rejects loss_scaling: stages do not agree on a loss scale; use --precision bf16\n"
-     "rejects guard: no other rank has the weights of a lost stage, which only a checkpoint restores"},
+     "rejects loss_scaling: stages do not agree on a loss scale; use --precision bf16"},
     {"pipeline_compression", TALLY_ALWAYS_READ, NULL,
      "if !pipeline rejects pipeline_compression: it compresses what the stages of a pipeline send each other, and needs --pipeline"},
     {"balance",        TALLY_UNREAD_FAILS, NULL, UNEQUAL_BATCHES

@@ -35,8 +35,8 @@ typedef struct elastic_run {
 tally_status elastic_restore(elastic_run *e, tally_run *run, const tally_config *o,
                              tally_comm *c);
 
-/* Then turns on --reproducible in a new run, unless `given` has that option or real ranks, and
- * tells the supervisor what decides the bits on this host. */
+/* Then turns on --reproducible in a new run, unless `given` has that option, snapshots or real
+ * ranks, and tells the supervisor what decides the bits on this host. */
 tally_status elastic_choose_kernels(const elastic_run *e, tally_run *run,
                                     const tally_run *given);
 

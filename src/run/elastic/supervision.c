@@ -30,7 +30,7 @@ supervision supervision_find(void)
     return s;
 }
 
-/* The byte stays in the socket, for a run that --snapshot-every opens again. */
+/* The byte stays in the socket, for later polls. */
 supervision_request supervision_poll(const supervision *s)
 {
     unsigned char request = SUPERVISION_NOTHING;

@@ -12,4 +12,10 @@ bool elastic_uses_real_ranks(const tally_run *request, bool has_choice);
 /* Returns TALLY_OPTION for options that only work on hosts that stay. */
 tally_status elastic_check_options(const tally_run *request);
 
+/* Whether a command or a program sets --snapshot-every; the value of a stored run does not count. */
+bool elastic_asks_for_snapshots(const tally_run *run);
+
+/* Returns TALLY_OPTION if it does, and no supervisor would restart the run. */
+tally_status elastic_check_snapshots(const tally_run *run);
+
 #endif

@@ -352,7 +352,7 @@ static void check_bytes(const tally_run *run)
             has(run, "zero") ? "remove --zero"
             : is_flat        ? "remove --compression"
                              : "add --model.sparse false",
-            is_virtual || has(run, "guard")
+            is_virtual
                 ? "give up the equal bits of virtual ranks: use real ones, as --elastic does with --balance"
             : has(run, "reproducible") ? "remove --reproducible"
                                        : "add --exchange.levels 2");

@@ -1,6 +1,6 @@
 /* udp.c — whether datagrams pass between the ranks.
  *
- * --guard refuses to start without them, and the stall diagnosis would report healthy
+ * Heartbeats need them, and without them the stall diagnosis would report healthy
  * ranks as silent.  The test runs before the doctor's own watchdog takes a port, so that a
  * port range which is large enough for a run is large enough for the doctor. */
 
@@ -48,10 +48,9 @@ static void judge(doctor *d, const void *all)
                  variable);
     }
     if (d->udp.failure[0])
-        doctor_say(
-            d, DOCTOR_WRONG, fix,
-            "%s: --snapshot-every will not work, and a stall cannot be diagnosed",
-            d->udp.failure);
+        doctor_say(d, DOCTOR_WRONG, fix,
+                   "%s: --survive will not work, and a stall cannot be diagnosed",
+                   d->udp.failure);
     else
         doctor_say(d, DOCTOR_OK, NULL, "datagrams reach all ranks, on %s", ports);
 }

@@ -354,8 +354,7 @@ static tally_status open(tally_run *run)
         return TALLY_FAIL(
             OPTION,
             "trainer hogwild shares weights in memory, which ranks of comm "
-            "%s do not: start them with tally launch -n %d, without --ranks and "
-            "--snapshot-every",
+            "%s do not: start them with tally launch -n %d, without --ranks",
             run->comm->ops->about.name, run->comm->size);
     if (run->comm->nodes > 1)
         return TALLY_FAIL(

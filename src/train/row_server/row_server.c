@@ -202,7 +202,7 @@ static const char declaration[] =
     "rejects sign_updates: its momentum belongs to the workers; use --strategy vote\n"
     "needs row_updates: the servers update single rows; use --optimizer adamw, adam, adagrad or sgd\n"
     "rejects task own_objective estimator augment adversary penalty adapter freeze loss_scaling: it needs the whole table on one rank; use --trainer server\n"
-    "rejects guard: no other rank has the rows of a lost server, which only a checkpoint restores\n"
+    "rejects guard: its result depends on timing; use tally launch --elastic\n"
     "ignores bucket census";
 
 const tally_trainer_ops tally_trainer_row_server = {

@@ -43,17 +43,6 @@ Test(outcome, keeps_the_first_of_several_failures)
     cr_assert(o.kind == OUTCOME_FAILED && o.code == 128 + 9 && o.killed);
 }
 
-Test(outcome, with_snapshots_fails_only_with_the_last_process)
-{
-    const elastic_job job = {.trains = true, .survives = true};
-    outcome o = {.job = &job, .processes = 2};
-
-    report_exit(&o, "signal", 9);
-    cr_assert(o.kind == OUTCOME_OPEN);
-    report_exit(&o, "signal", 9);
-    cr_assert(o.kind == OUTCOME_FAILED);
-}
-
 static outcome after_cause(int code)
 {
     outcome o = {.job = &training, .processes = 2};

@@ -214,7 +214,15 @@ Test(plan, training_is_recognized_behind_a_wrapper)
 {
     expect_ok(render(LAUNCHER_OPEN_MPI_5,
                      "apptainer exec a.sif tally train --snapshot-every 5"));
+    has("--snapshot-every 5 --output /tmp/tally-run-");
+}
+
+Test(plan, only_survive_turns_on_the_recovery_of_open_mpi)
+{
+    expect_ok(render(LAUNCHER_OPEN_MPI_5, "--survive train --snapshot-every 0"));
     has("--enable-recovery --with-ft ulfm");
+    expect_ok(render(LAUNCHER_OPEN_MPI_5, "--survive train --snapshot-every 5"));
+    lacks("--enable-recovery");
 }
 
 Test(plan, hosts_that_differ_only_in_their_domain_stay_apart)

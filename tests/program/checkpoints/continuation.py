@@ -60,6 +60,7 @@ SAMPLE = ["table,blocks,allreduce,recovery", "table,small,pdadmm,elastic", "embe
           "graph,small,vote,elastic"]
 
 KILL_RANK_1 = """#!/bin/sh
+rm "$0.armed" 2>/dev/null || exit 0
 for file in $(grep -lsFxz {mark} /proc/[0-9]*/environ); do
     ! grep -qsxz OMPI_COMM_WORLD_RANK=1 "$file" || kill -KILL "$(basename "${{file%/environ}}")"
 done
@@ -124,13 +125,13 @@ def finish(job):
 
 
 def launcher(way):
-    return ["launch", *(["--elastic", "--host-timeout", "60"] if way == "elastic" else ["--oversubscribe", "--bind-to", "none"]),
-            "-n", "2", "train", "--json"]
+    options = {"elastic": ["--elastic", "--host-timeout", "60"], "recovery": ["--host-timeout", "60"]}
+    return ["launch", *options.get(way, ["--oversubscribe", "--bind-to", "none"]), "-n", "2", "train", "--json"]
 
 
 def flags(kind, strategy, way):
     return [*KINDS[kind], "--strategy", strategy, "--steps", str(STEPS), "--checkpoint-every", "4", "--keep", "100",
-            "--threads", "1", *(["--snapshot-every", "3"] if way == "recovery" else [])]
+            "--threads", "1", *(["--snapshot-every", "4"] if way == "recovery" else [])]
 
 
 # ---- interruptions ----
@@ -156,10 +157,11 @@ def recover(command, size, folder):
     script = Path("kill-rank-1").resolve()
     script.write_text(KILL_RANK_1.format(mark=shlex.quote(f"STARTED_IN={os.getcwd()}")))
     script.chmod(0o755)
+    Path(f"{script}.armed").touch()
     fault = {"LD_PRELOAD": os.environ["FILE_FAULTS"], "FAULT_DIR": os.path.realpath(folder), "FAULT_RANK": "0",
              "FAULT": "run@1", "FAULT_MATCH": f"*/checkpoints/step-{INTERRUPTED:012}*", "FAULT_COMMAND": str(script)}
     result, said = finish(start([*command, "--output", folder], size, fault))
-    assert "1 of 2 processes are left" in said, f"no recovery: {said[-600:]}"
+    assert "launch 2 runs" in said and "resumed from step" in said, f"no recovery: {said[-600:]}"
     return result
 
 

@@ -12,6 +12,7 @@ import signal
 import struct
 import subprocess
 import sys
+import time
 import tarfile
 from pathlib import Path
 
@@ -225,17 +226,19 @@ def find_rank(rank):
 
 
 def check_restarts():
-    """An elastic restart, and recovery in place without a run folder."""
+    """An elastic restart, also of --snapshot-every without a run folder."""
     if not MPIEXEC or "mpich" in MPIEXEC:
-        return print("SKIPPED: recovery in place needs Open MPI")
+        return print("SKIPPED: killing a rank needs Open MPI")
     command = ["-n", "2", "train", "--data", folder("growing", "1.csv", "2.csv"), *TABLE, *FIXED, "--json"]
     elastic = ["launch", "--elastic", *command, "--steps", 60, "--checkpoint-every", 30, "--output", "elastic"]
     plain = ["launch", "--oversubscribe", "--bind-to", "none", *command, "--steps", "60"]
     wanted, undisturbed = weights(run(*elastic)), weights(run(*plain))
     job = subprocess.Popen([TALLY, *plain, "--snapshot-every", "2", "--trainer.nap", "0.05"],
-                           env={**os.environ, "STARTED_IN": os.getcwd()}, stdin=subprocess.DEVNULL,
+                           env={**os.environ, "STARTED_IN": os.getcwd(), "TMPDIR": os.getcwd()}, stdin=subprocess.DEVNULL,
                            stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-    next(line for line in job.stderr if line.startswith("epoch"))
+    while not any(json.loads(path.read_text())["saved"] for path in Path().glob("tally-run-*/elastic.json")):
+        assert job.poll() is None, job.stderr.read()
+        time.sleep(0.02)
     folder("growing", "0.csv")
     os.kill(find_rank(0), signal.SIGKILL)
     said = job.stderr.read()

@@ -41,7 +41,6 @@ LISTED = f"""
 --strategy vote --zero --pipeline 2 --precision fp16
 --zero --optimizer lars --optimizer.beta 0.5
 --zero --optimizer lars --weight-decay 0.1 --compression topk
---pipeline 2 --ranks 2 --snapshot-every 5
 --pipeline 3
 --consistency ssp --ranks 1
 --optimizer momentum:form=ema,damp=0.5
@@ -66,7 +65,6 @@ LISTED = f"""
 --trainer policy:solver=copg
 --model mlp:hidden=8,activation=step
 {SERVER} --trainer.servers 2 --ranks 1
-{SERVER} --ranks 3 --snapshot-every 5
 {SERVER} --consistency bsp --trainer.damp inverse --trainer.compensate constant
 {SERVER}:damp=inverse --consistency buffered
 {SERVER} --consistency buffered:buffers=9
@@ -88,7 +86,6 @@ LISTED = f"""
 --resume stored --ranks 2 --batch-size 5
 --resume stored --validate 7
 --resume stored --zero --optimizer lars
---resume guarded --pipeline 2
 """
 
 FLAGS = r"--[a-z][\w.-]*(?: (?!--|and\b|or\b|on\b)[^ ,;]+(?:,[^ ,;]+)*)?"
@@ -174,10 +171,9 @@ def draw_pairs(rng, count):
 def prepare():
     Path("text.txt").write_text("ab abc cab ba\n" * 100)
     Path("table.csv").write_text("x,y\n" + "".join(f"{i},{i / 7}\n" for i in range(60)))
-    for name, options in {"stored": "--recipe fixed", "guarded": "--snapshot-every 5"}.items():
-        code, _, said = tally("train", *COMMON, "--model", "mlp:hidden=8", "--batch-size", 2, "--ranks", 2,
-                              "--steps", 1, "--output", name, *options.split())
-        assert code == 0, said
+    code, _, said = tally("train", *COMMON, "--model", "mlp:hidden=8", "--batch-size", 2, "--ranks", 2,
+                          "--steps", 1, "--output", "stored", "--recipe", "fixed")
+    assert code == 0, said
 
 
 def main(seed, count):

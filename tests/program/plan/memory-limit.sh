@@ -79,18 +79,20 @@ in_cgroup 850 0 "$TALLY" "${medium[@]}" >out 2>err || fail "one rank does not fi
 expect 0 "$short" in_cgroup 945 0 "$TALLY" "${medium[@]}" # short by less than the error of the plan
 [ -z "$MPIEXEC" ] || expect 5 "all ranks on this host .* GB left" in_cgroup 850 0 ranks 4 "${medium[@]}"
 
-# After a loss, what the cgroup holds is the run's own snapshots.
+supervisor_below() { pgrep -x -P "$1" tally || supervisor_below "$(pgrep -P "$1")"; }
+
+# After a loss, the cgroup may still hold the memory of the last launch.
 if [[ -n $MPIEXEC && $MPIEXEC != *mpiexec.mpich* ]]; then
     mark
-    MPIEXEC=${MPIEXEC%% *} in_cgroup 0 0 timeout 300 "$TALLY" launch -n 3 --oversubscribe --bind-to none train \
+    MPIEXEC=${MPIEXEC%% *} in_cgroup 0 0 timeout 300 "$TALLY" launch -n 3 --host-timeout 60 train \
         --data digits --model mlp:hidden=1024x1024 --steps 1000000 --threads 1 --snapshot-every 2 --log-every 1 \
         --output lost >out 2>err </dev/null &
     launcher=$!
     await grep -qs '"step": *5,' lost/metrics.jsonl
     echo 1000000000 >memory.current
     kill -KILL "$(rank_process 2)"
-    await grep -q "2 of 3 processes are left" err
-    kill -USR1 "$(rank_process 0)"
+    await grep -q "launch 2 runs" err
+    kill -TERM "$(supervisor_below "$launcher")"
     wait "$launcher"
     (($? == 75)) || fail "no recovery in a full cgroup: $(tail -n 5 err)"
 fi

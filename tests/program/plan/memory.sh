@@ -7,15 +7,14 @@
 cd "$work" || exit 1
 options=(--data digits --model mlp:hidden=2048x2048x2048 --optimizer adamw --batch-size 64 --validate 0
     --steps 2 --threads 1)
-state=102 # MB of weights and optimizer state
 
 train() { # PROCESSES OPTIONS...
     if [ "$1" = 1 ]; then "$TALLY" train "${@:2}"; else ranks "$1" train "${@:2}"; fi </dev/null
 }
 
-# check PROCESSES OPTIONS...: sets peak, in MB.
+# check PROCESSES OPTIONS...
 check() {
-    local plan
+    local plan peak
     train "$@" --dry-run >/dev/null 2>err || fail "$*: $(<err)"
     plan=$(awk '/^(every rank|process of)/ { mb = $(NF - 1) * ($NF == "GB" ? 1000 : 1) } END { print int(mb) }' err)
     peak=$(train "$@" --quiet --json 2>err | field peak_rss_mib | awk '{ print int($1 * 1.048576) }')
@@ -28,15 +27,10 @@ check 1 --resume run --steps 3
 check 1 "${options[@]}" --mix outer:every=2,delay=1 --outer nesterov
 
 case $MPIEXEC in
-*mpiexec.mpich* | "") skip_part "the memory of snapshots and servers needs Open MPI" ;;
+*mpiexec.mpich* | "") skip_part "the memory of servers needs Open MPI" ;;
 *)
     check 2 "${options[@]}" --trainer server
     check 2 "${options[@]}" --zero
-    plain=$peak
-    for sharded in true false; do
-        check 2 "${options[@]}" --zero="$sharded" --snapshot-every 1
-        ((peak - plain <= 2 * state)) || fail "--zero=$sharded: snapshots take $((peak - plain)) MB"
-    done
     ;;
 esac
 finish

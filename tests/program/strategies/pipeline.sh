@@ -233,7 +233,7 @@ limited() {
 }
 large=(--model "transformer:layers=24,heads=16,width=2048,block=256")
 if limited --model transformer >/dev/null 2>&1; then
-    for more in "" "--snapshot-every=10 --precision=fp16"; do # which stages do not support
+    for more in "" --precision=fp16; do # which stages do not support
         expect 5 "it would fit in .* with --pipeline" limited "${large[@]}" $more
         read -ra advice < <(sed -n 's/.* GB with \(.*\) and one rank per host/\1/p' err)
         limited "${large[@]}" $more "${advice[@]}" >/dev/null 2>err || fail "${advice[*]} does not fit: $(cat err)"

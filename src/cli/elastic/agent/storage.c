@@ -15,6 +15,7 @@
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 enum { MAX_FILE_BYTES = 64 << 20 };
@@ -59,6 +60,18 @@ static tally_status write_text(const char *folder, const char *name, const char 
 
     unlink(fresh);
     return TALLY_FAIL(FILE, "cannot write %s: %s", path, strerror(error));
+}
+
+tally_status storage_make_private(const agent_storage *s)
+{
+    struct stat info;
+
+    TALLY_TRY(tally_directory_make(s->folder));
+    if (lstat(s->folder, &info) == 0 && S_ISDIR(info.st_mode) &&
+        info.st_uid == geteuid() && chmod(s->folder, S_IRWXU) == 0)
+        return TALLY_OK;
+    return TALLY_FAIL(FILE, "cannot make %s a private folder; give --output",
+                      s->folder);
 }
 
 tally_status storage_describe(const agent_storage *s, bool resumes, json_t *hello)

@@ -20,6 +20,9 @@ typedef struct agent_storage {
     tally_error error;
 } agent_storage;
 
+/* Creates the folder, which only this user may enter. */
+tally_status storage_make_private(const agent_storage *s);
+
 /* Adds what the folder holds to the agent's first message.  Blocks. */
 tally_status storage_describe(const agent_storage *s, bool resumes, json_t *hello);
 

@@ -106,7 +106,7 @@ static uint64_t ranks_per_slot(uint64_t slots, uint64_t remaining,
 }
 
 /* A host that has not answered is assumed to be like one that has.  A single rank could not
- * keep a copy on a second host. */
+ * keep a copy on a second host.  --snapshot-every keeps the ranks of a plain job. */
 static uint64_t choose_ranks(const host_table *t)
 {
     const elastic_job *job = t->job;
@@ -126,7 +126,7 @@ static uint64_t choose_ranks(const host_table *t)
     }
     if (job->needs_one_host)
         ranks = typical;
-    else if (has_cheap_ranks(job))
+    else if (has_cheap_ranks(job) && !job->settings.options->guard)
         ranks *=
             ranks_per_slot(ranks, ranks - largest, job->settings.options->global_batch);
     if (ranks > MAX_RANKS) return MAX_RANKS / job->rank_unit * job->rank_unit;
@@ -138,7 +138,7 @@ void placement_choose(host_table *t, elastic_job *job)
     history *run = t->history;
 
     if (!job->trains) return;
-    /* Release 0.7 gave virtual ranks to every run. */
+    /* The same command keeps the virtual ranks of its stored run. */
     job->has_real_ranks = job->allows_real_ranks && (job->resumes || !run->ranks);
     if (job->has_real_ranks) {
         run->ranks = 0;

@@ -50,7 +50,7 @@ void reports_read(rank_reports *r, report_stream *s, tally_passage bytes,
     }
 }
 
-/* A process that its failure detector ends does not decide: the others may finish the run. */
+/* A process that has timed out under --survive does not decide: the others may finish the run. */
 int reports_exit_code(const rank_reports *r)
 {
     for (int code = 255; code >= 0; code--)
