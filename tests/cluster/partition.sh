@@ -22,7 +22,7 @@ grep -A 1 "^wrong  *udp .*do not reach" doctor | grep -q -- "-> .*TALLY_UDP_PORT
 # The error feedback of topk belongs to single ranks.
 training=(train --data digits --model mlp:hidden=24 --batch-size 8 --threads 1 --exchange gather --compression topk
     --steps 200 --json)
-whole=$("$TALLY" "${training[@]}" --ranks 3 --quiet | field final_weights_xxh3)
+whole=$("$TALLY" "${training[@]}" --ranks 3 --quiet 2>err | field final_weights_xxh3)
 has_saved() { cluster exec 3 sh -c "grep -qs '\"saved\": [1-9]' $work/disk/tally-run-*/elastic.json"; }
 
 cluster exec 1 env TMPDIR="$work/disk" "$TALLY" launch --hostfile "$hosts" --remote-shell "$remote_shell" \

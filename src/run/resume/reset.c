@@ -157,7 +157,7 @@ static tally_status start_optimizer(tally_run *run)
         run->rule.ops->about.name);
 }
 
-tally_status reset_complete(state_reset *r, bool reports)
+tally_status reset_complete(state_reset *r)
 {
     tally_run *run = r->run;
     const json_t *description = run->folder->loaded;
@@ -167,7 +167,7 @@ tally_status reset_complete(state_reset *r, bool reports)
     *start = has_new_optimizer ? run->step
                                : (uint64_t)json_integer_value(
                                      json_object_get(description, OPTIMIZER_START_KEY));
-    if (reports) report(r, description);
+    report(r, description);
     if (trainer_batch_grows(&run->growth) && run->trainer_state.count &&
         (has_new_optimizer || resets(r, "trainer")))
         *(double *)run->trainer_state.at[0] =

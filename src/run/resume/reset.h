@@ -21,7 +21,7 @@ typedef struct state_reset {
 tally_status reset_load(state_reset *r, uint64_t *skipped, char *why, size_t most);
 
 /* Once the run has its step: starts what was reset from the loaded weights, and says so. */
-tally_status reset_complete(state_reset *r, bool reports);
+tally_status reset_complete(state_reset *r);
 
 /* The same decision and messages for a dry run, which may have no weights to load.  Local. */
 tally_status reset_preview(tally_run *run);
