@@ -8,6 +8,7 @@
 #include "tools/console/command.h"
 
 #include "cli/elastic/roles.h"
+#include "cli/elastic/snapshots.h"
 #include "cli/launch/advice.h"
 #include "cli/launch/describe.h"
 #include "cli/launch/firewall.h"
@@ -170,6 +171,8 @@ static tally_status dispatch(size_t count, char *const *words, int *code)
     TALLY_TRY(program_find_self(tally));
     tally_status status = request_read(&request, tally, count, words);
 
+    if (!status) status = snapshots_apply(&request);
+    if (!status && !request.help) status = request_check_elastic(&request);
     if (request.help)
         fputs(usage, stdout);
     else if (!status)

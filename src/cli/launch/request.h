@@ -44,6 +44,7 @@ typedef struct launch_request {
     bool sync_list;
 
     /* The options of --elastic: */
+    const char *elastic_option; /* the last that was given, or NULL */
     const char *discovery_script;
     uint64_t min_hosts, max_restarts;
     double host_timeout, host_wait;
@@ -64,6 +65,9 @@ typedef struct launch_request {
 tally_status request_read(launch_request *r, const char *tally, size_t count,
                           char *const *words);
 void request_close(launch_request *r);
+
+/* Checks the options that depend on whether the job is elastic, once that is decided. */
+tally_status request_check_elastic(launch_request *r);
 
 /* The value of the last option for mpirun that has one of the names, or NULL. */
 const char *request_option(const launch_request *r, const char *names);

@@ -1,5 +1,6 @@
 /* From the words and the environment to mpirun's command, on a host of 8 cores. */
 
+#include "cli/elastic/snapshots.h"
 #include "cli/launch/render.h"
 #include "support/expect.h"
 
@@ -43,6 +44,8 @@ static tally_status render(launcher_kind kind, const char *arguments)
     command_add_parsed(&words, arguments);
     tally_status status = request_read(&r, "/opt/tally", words.count, words.words);
 
+    if (!status) status = snapshots_apply(&r);
+    if (!status) status = request_check_elastic(&r);
     if (!status) status = allocation_read(&p.hosts, &p.launcher);
     if (!status) status = shell_choose(&p.shell, &p.launcher);
     if (!status) status = plan_make(&p);
