@@ -1,7 +1,8 @@
 /* best.c — the lowest validation loss, early stopping, and OUT/best.
  *
  *     a checkpoint's "best"   {"step": 1234, "validate_loss": 0.25}: the state, from which the
- *                             epochs without a lower loss follow
+ *                             epochs without a lower loss follow.  With --early-stop it also has
+ *                             "is_model": true, and readers of the run folder then take OUT/best
  *     OUT/best                hard links to the files of that step's checkpoint
  *     OUT/best/score.json     the same two keys, and after an early stop its step as "stopped"
  *
@@ -52,8 +53,22 @@ void tally_best_describe(const tally_run *run)
 {
     const tally_validated lowest = {run->best_step, run->best_loss};
 
-    if (run->sampler.validate_count)
-        json_object_set_new(run->folder->description, "best", print_record(lowest, 0));
+    if (!run->sampler.validate_count) return;
+    json_t *record = print_record(lowest, 0);
+
+    if (run->options->early_stop)
+        json_object_set_new(record, TALLY_BEST_IS_MODEL_KEY, json_true());
+    json_object_set_new(run->folder->description, "best", record);
+}
+
+/* A resumed run that has saved nothing ends with the model that its folder has. */
+uint64_t tally_best_chosen_step(const tally_run *run)
+{
+    const tally_folder *f = run->folder;
+
+    if (!f) return run->options->early_stop ? run->best_step : 0;
+    return tally_best_is_model(f->saved ? f->description : f->loaded) ? f->best.step
+                                                                      : 0;
 }
 
 static bool is_better(const tally_run *run, double loss)
@@ -61,7 +76,9 @@ static bool is_better(const tally_run *run, double loss)
     const tally_folder *f = run->folder;
 
     if (!f || !f->best_has_other_loss) return f && is_lower(loss, f->best);
-    return isfinite(loss) && run->result.validate_accuracy > f->best_accuracy;
+    /* Without an accuracy, early stopping would end with a model of the earlier loss. */
+    return isfinite(loss) && (run->result.validate_accuracy > f->best_accuracy ||
+                              (run->options->early_stop && !run->f->classifies));
 }
 
 bool tally_best_improves(const tally_run *run)
@@ -100,12 +117,9 @@ void tally_best_update(tally_run *run)
     if (!stop_early(run)) return;
     run_say(run,
             "stopped early: the validation loss has not improved for %" PRIu64
-            " epoch%s; the best is %.4g, at step %" PRIu64 "%s",
+            " epoch%s; the best is %.4g, at step %" PRIu64,
             run->options->early_stop, tally_text_plural(run->options->early_stop),
-            run->best_loss, run->best_step,
-            run->folder && run->folder->best.step == run->best_step
-                ? "; that checkpoint is in best/"
-                : "");
+            run->best_loss, run->best_step);
 }
 
 /* ---- OUT/best ---- */

@@ -13,6 +13,9 @@ bool tally_best_improves(const tally_run *run);
 /* Records that validation, and ends the run after --early-stop epochs without a lower loss.  Local. */
 void tally_best_update(tally_run *run);
 
+/* At the end of a run: the step of the model that early stopping has chosen, or 0.  Local. */
+uint64_t tally_best_chosen_step(const tally_run *run);
+
 /* Before a checkpoint is saved: adds the record to its description.  Local. */
 void tally_best_describe(const tally_run *run);
 

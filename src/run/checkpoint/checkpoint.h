@@ -16,6 +16,15 @@ enum { TALLY_PINNED_HEALTHY = 2, TALLY_PINNED_BEST, TALLY_PINNED_COUNT };
 /* In a description: the steps whose checkpoints are never pruned. */
 #define TALLY_KEPT_STEPS_KEY "kept_steps"
 
+/* In the record "best" of a checkpoint's description: the run's model is OUT/best. */
+#define TALLY_BEST_IS_MODEL_KEY "is_model"
+
+static inline bool tally_best_is_model(const json_t *description)
+{
+    return json_is_true(
+        json_object_get(json_object_get(description, "best"), TALLY_BEST_IS_MODEL_KEY));
+}
+
 typedef struct tally_validated {
     uint64_t step; /* 0: there is none */
     double loss;
@@ -112,6 +121,10 @@ tally_status tally_checkpoint_path(char *to, const char *out, uint64_t step,
 
 /* The steps of OUT/checkpoints, newest first; owned by the caller.  None: count 0. */
 tally_status tally_checkpoint_list(const char *out, uint64_t **steps, size_t *count);
+
+/* If OUT/best is the run's model, path <- that folder and *step <- its step; else *step <- 0. */
+tally_status tally_checkpoint_find_best(const char *out, char path[TALLY_PATH_MOST],
+                                        uint64_t *step);
 
 /* Gives the folder of a checkpoint that nobody could read another name, below which no
  * run looks for one and none removes it: step-000000001234.unread. */

@@ -173,8 +173,8 @@ tally_status tally_folder_save(tally_folder *folder, const tally_checkpoint *wha
 tally_status tally_folder_load(tally_folder *folder, tally_checkpoint *what,
                                uint64_t *skipped, char *why, size_t most);
 
-/* Reads only step, w and buffers of the newest whole checkpoint below path (a run folder
- * or one checkpoint folder), for `tally eval`.  Newer ones that were passed over are in
+/* Reads only step, w and buffers of a checkpoint folder, or of a run folder's model: OUT/best under
+ * early stopping, and else the newest whole checkpoint.  Newer ones that were passed over are in
  * `why`, as above; "" when there were none.  Local. */
 tally_status tally_folder_weights(const char *path, tally_checkpoint *what, char *why,
                                   size_t most);

@@ -245,11 +245,14 @@ tally_status tally_folder_weights(const char *path, tally_checkpoint *what, char
     const load_request q = {what};
     reasons r = {0, why, most};
     SCOPED_LOADED l = {0};
+    char best[TALLY_PATH_MOST];
+    uint64_t best_step = 0;
     bool there;
 
     if (most) why[0] = '\0';
     TALLY_TRY(tally_checkpoint_is_at(path, &there));
-    if (!there) return take_newest(&l, path, &q, &r);
-    TALLY_TRY(loaded_read(&l, path, &q));
+    if (!there) TALLY_TRY(tally_checkpoint_find_best(path, best, &best_step));
+    if (!there && !best_step) return take_newest(&l, path, &q, &r);
+    TALLY_TRY(loaded_read(&l, there ? path : best, &q));
     return loaded_take_weights(&l, what);
 }

@@ -417,7 +417,8 @@ tally_status component_memory_measure(const memory_job *job, const tally_layout 
                                 TRIAL_WEIGHTS_MIN)
                   ? run_trial(&terms, layout, bytes)
                   : extrapolate(&terms, layout, bytes));
-    if (schedule_has_cycles(job->options.schedule)) /* the weights of the best one */
+    if (schedule_has_cycles(job->options.schedule) ||
+        job->options.early_stop) /* training/chosen.h */
         bytes[OTHER_SHARED] += (double)layout->length * sizeof(tally_real);
     if (samples == 0 || tally_config_is_default("estimator", job->options.estimator))
         return TALLY_OK;

@@ -12,8 +12,6 @@
 
 #include "base/scalar.h"
 #include "optim/schedule/schedule.h"
-#include "run/checkpoint/policy.h"
-#include "run/rows/sharded_table.h"
 #include "run/setup/stages.h"
 #include "run/training/cycles_state.h"
 #include "run/training/score.h"
@@ -22,7 +20,6 @@
 
 #include <inttypes.h>
 #include <math.h>
-#include <string.h>
 
 static const tally_slot slots[] = {
     {"weights",    TALLY_SHARED, TALLY_EACH_WEIGHT}, /* of the best cycle */
@@ -61,16 +58,6 @@ static tally_status validate(tally_run *run, double *error)
     return TALLY_OK;
 }
 
-static tally_status keep_weights(tally_run *run)
-{
-    tally_real *w;
-
-    if (run_has_sharded_table(run)) return run_copy_shard(run, false);
-    TALLY_TRY(tally_policy_weights(run, &w));
-    memcpy(state_of(run)->at[WEIGHTS], w, state_of(run)->bytes[WEIGHTS]);
-    return TALLY_OK;
-}
-
 static tally_status end_run(tally_run *run)
 {
     const uint64_t best = get(run, BEST_STEP);
@@ -78,8 +65,7 @@ static tally_status end_run(tally_run *run)
     set(run, LAST_STEP, run->steps = run->step);
     run_say(run, "validation chose the model of epoch %.4g (step %" PRIu64 ")",
             (double)best / (double)run->steps_per_epoch, best);
-    return best < run->step && run_has_sharded_table(run) ? run_copy_shard(run, true)
-                                                          : TALLY_OK;
+    return best < run->step ? chosen_adopt(run) : TALLY_OK;
 }
 
 /* A cycle on a large table costs more, so it must gain more, and gets no second attempt. */
@@ -117,7 +103,7 @@ static tally_status after_step(void *context, const step_event *event)
     if (gain > 0) {
         *best = error;
         set(run, BEST_STEP, run->step);
-        TALLY_TRY(keep_weights(run));
+        TALLY_TRY(chosen_keep(run));
     }
     return goes_on(run, gain) ? TALLY_OK : end_run(run);
 }
@@ -126,7 +112,7 @@ static tally_status after_step(void *context, const step_event *event)
 static bool chooses(const tally_run *run)
 {
     return schedule_has_cycles(run->options->schedule) && run->sampler.validate_count &&
-           !run->like && !run_has_buffers(run) &&
+           !run->like && !run->options->early_stop && !run_has_buffers(run) &&
            tally_trainer_has(run->trainer, TALLY_STEPS_BY_RULE);
 }
 
@@ -149,7 +135,7 @@ tally_status cycles_open(tally_run *run)
 
     if (!chooses(run)) return TALLY_OK;
     TALLY_TRY(tally_state_open(&c->state, slots, &run->f->layout));
-    TALLY_TRY(run_shard_slot(run, &c->state, WEIGHTS));
+    TALLY_TRY(chosen_open(run, &c->state));
     set(run, LIMIT, limit_of(run));
     c->hook.call = after_step;
     run_hooks_add(run, &c->hook);

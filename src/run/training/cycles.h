@@ -19,7 +19,4 @@ void cycles_resume(tally_run *run);
 /* The step at which the run ends if no further cycle gains; run->steps is only its limit.  Local. */
 uint64_t cycles_earliest_end(const tally_run *run);
 
-/* The weights of an earlier cycle, if the run has ended with them; else NULL.  Local. */
-tally_real *cycles_chosen_weights(const tally_run *run);
-
 #endif

@@ -13,12 +13,6 @@ void cycles_resume(tally_run *run)
         set(run, LIMIT, 0);
     else if (get(run, LAST_STEP))
         run->steps = get(run, LAST_STEP);
-}
-
-tally_real *cycles_chosen_weights(const tally_run *run)
-{
-    return state_of(run)->count && get(run, LAST_STEP) == run->step &&
-                   get(run, BEST_STEP) < run->step
-               ? state_of(run)->at[WEIGHTS]
-               : NULL;
+    if (get(run, LAST_STEP) == run->step && get(run, BEST_STEP) < run->step)
+        run_internals_of(run)->chosen.end_step = run->step;
 }

@@ -176,6 +176,7 @@ static tally_status read_tensors_of(report_run *r, uint64_t step)
 /* A report without tensors is a report still: what keeps them from it is told in it. */
 static tally_status read_tensors(report_run *r)
 {
+    char best[TALLY_PATH_MOST];
     uint64_t *steps = NULL;
     size_t count = 0;
     tally_status status = tally_checkpoint_list(r->path, &steps, &count);
@@ -184,6 +185,7 @@ static tally_status read_tensors(report_run *r)
         status = read_tensors_of(r, r->saved_step = steps[0]);
     else if (!status)
         snprintf(r->note, sizeof r->note, "there is no checkpoint yet");
+    if (!status) status = tally_checkpoint_find_best(r->path, best, &r->best_step);
     free(steps);
     if (!status || status == TALLY_MEMORY) return status;
     snprintf(r->note, sizeof r->note, "%s", tally_error_sentence());

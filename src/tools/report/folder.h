@@ -61,6 +61,7 @@ typedef struct report_run {
     size_t tensor_count, tensor_room;
     report_tensor *tensors; /* of the newest checkpoint; none: see `note` */
     uint64_t saved_step;    /* of that checkpoint; 0: there is none */
+    uint64_t best_step;     /* of the model that early stopping has chosen, or 0 */
     char note[512];
 } report_run;
 
@@ -85,7 +86,7 @@ const report_column *report_run_curve(const report_run *r, const char *name);
 /* The value of c at a row; false when there is none.  c may be NULL. */
 bool report_column_at(const report_column *c, size_t row, double *value);
 
-/* The last value of a metric; NAN without. */
+/* The last value of a metric, but of a validation score that at best_step; NAN without. */
 double report_run_last(const report_run *r, const char *name);
 
 /* A count "so far" by the steps it was counted over; NAN when there are none. */

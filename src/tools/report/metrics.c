@@ -264,7 +264,10 @@ bool report_column_at(const report_column *c, size_t row, double *value)
 double report_run_last(const report_run *r, const char *name)
 {
     const report_column *c = report_run_column(r, name);
+    const bool is_of_best = r->best_step && strncmp(name, "validate/", 9) == 0;
 
+    for (size_t i = 0; c && is_of_best && i < c->count; i++)
+        if (r->steps[c->row[i]] == r->best_step) return c->value[i];
     return c && c->count ? c->value[c->count - 1] : (double)NAN;
 }
 

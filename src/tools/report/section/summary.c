@@ -86,7 +86,7 @@ static double newest(const report_run *r, const char *name, const char *other)
                         *b = report_run_column(r, other);
     const bool is_later = b && (!a || b->row[b->count - 1] > a->row[a->count - 1]);
 
-    return report_run_last(r, is_later ? other : name);
+    return report_run_last(r, is_later && !r->best_step ? other : name);
 }
 
 void report_write_facts(report_page *p)
