@@ -67,9 +67,6 @@ static void check_options(const tally_run *run, const tally_selection *s)
         run_warn(run, "--lr-reference has no effect without --lr-scaling");
     if (run->options->zero && run->exchange.comm->size == 1)
         run_warn(run, "--zero has no effect with one data-parallel rank");
-    if (run->options->early_stop && run->sampler.validate_count == 0)
-        run_warn(run, "--early-stop has no effect without a validation set: add %s",
-                 run->source.overlaps ? "--data.validate 0.05" : "--validate 0.2");
 }
 
 /* ---- keys of a member ---- */

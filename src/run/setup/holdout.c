@@ -14,6 +14,7 @@
 #include "base/text.h"
 #include "run/config/config.h"
 #include "run/data/order.h"
+#include "run/plan/request.h"
 #include "run/setup/setup.h"
 
 #include <math.h>
@@ -73,4 +74,18 @@ tally_status run_size_holdout(tally_run *run)
         }
     }
     return tally_config_hold_out(run, size, tally_holdout_count(size, s->train_count));
+}
+
+/* A stored run opens whatever its options. */
+tally_status run_check_early_stop(const tally_run *run)
+{
+    if (!run->options->early_stop || run->sampler.validate_count || run->like ||
+        !request_overrides(run, "early_stop"))
+        return TALLY_OK;
+    if (run->resume || !run->f->source)
+        return TALLY_FAIL(
+            OPTION,
+            "--early-stop needs a validation set, which this run cannot have; use --early-stop 0");
+    return TALLY_FAIL(OPTION, "--early-stop needs a validation set: add %s",
+                      run->source.overlaps ? "--data.validate 0.05" : "--validate 0.2");
 }

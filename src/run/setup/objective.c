@@ -65,10 +65,11 @@ static tally_status open_sampler(tally_run *run, const tally_saved_schema *earli
 {
     const tally_config *o = run->options;
 
-    if (!run->f->source) return TALLY_OK;
+    if (!run->f->source) return run_check_early_stop(run);
     TALLY_TRY(run_size_holdout(run));
     TALLY_TRY(tally_sampler_open(&run->sampler, run->f->source, o->seed, o->validate,
                                  o->batch * o->accumulate, run->workers));
+    TALLY_TRY(run_check_early_stop(run));
     run->sampler.anew = o->sampling == 1;
     if (!earlier->found) return TALLY_OK;
     run->sampler.apart = earlier->apart;

@@ -31,6 +31,9 @@ tally_status run_count_classes(tally_run *run);
 tally_status run_stratify(tally_run *run, const tally_saved_schema *earlier);
 tally_status run_size_holdout(tally_run *run);
 
+/* holdout.c: once the sampler is open, refuses --early-stop without a validation set.  Local. */
+tally_status run_check_early_stop(const tally_run *run);
+
 /* tuning.c: checks the hash of a pretrained model, and writes it and the adapter's resolved
  * options into run->options; reads --init or the adapter's initial weights.  Local. */
 tally_status run_record_base_model(tally_run *run);

@@ -42,7 +42,7 @@ expect 2 "leaves none" classify --validate 0.9999
 # Early stopping gets a validation set, or asks for one.
 expect 0 "144 validation" "$TALLY" train --data digits "${quick[@]}" --early-stop 1 --output early
 [[ -d early/best ]] || fail "no best checkpoint"
-expect 0 "no effect without a validation set" "$TALLY" train --data tiny.csv --label kind "${quick[@]}" --early-stop 1
+expect 2 "early-stop needs a validation set" "$TALLY" train --data tiny.csv --label kind "${quick[@]}" --early-stop 1
 
 # train derives RMSE and R2 from the loss, eval from the predictions.
 "$TALLY" train --data table.csv --target price "${quick[@]}" --output price --json >trained 2>said || fail "$(cat said)"

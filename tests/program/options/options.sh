@@ -60,7 +60,7 @@ for options in "--shards sizes" "--shards labels --mix federated:clients=6,every
 done
 expect 2 "groups 3 .*use --trainer lockstep --mix outer" tiny --trainer server --groups 3
 expect 0 "warning: not read by this trainer: --sampling" tiny --trainer admm --sampling uniform
-expect 0 "warning: --early-stop has no effect" tiny --early-stop 2 --validate 0
+expect 2 "early-stop needs a validation set" tiny --early-stop 2 --validate 0
 expect 0 "warning: --lr-reference has no effect" tiny --rate-reference 8
 expect 0 "pull=0.5 has no effect with method=fedavg" tiny --mix federated:pull=0.5
 expect 0 "passes=1 has no effect without --shards" tiny --mix federated:passes=1
