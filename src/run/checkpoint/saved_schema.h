@@ -20,7 +20,7 @@ typedef struct tally_saved_schema {
     bool keeps_units;              /* in block order, without data/order/deal.h */
     bool has_overheads;            /* its simulation charges more than gradients */
     char exchange[PLAN_EXCHANGE_MAX]; /* its --exchange */
-    char shards[64];                  /* its --shards, in block order */
+    char shards[64];                  /* its --shards */
 } tally_saved_schema;
 
 /* Reads the schema of the run that is resumed, supplies the initial weights, or is

@@ -81,7 +81,7 @@ order_facts run_order_facts(const tally_run *run, const tally_saved_schema *earl
                          .had_blocks = earlier->order != 0};
 }
 
-void run_note_order(tally_run *run, const tally_saved_schema *earlier)
+tally_status run_check_order(tally_run *run, const tally_saved_schema *earlier)
 {
     tally_source *s = &run->source;
     size_t used = strlen(s->note);
@@ -90,12 +90,14 @@ void run_note_order(tally_run *run, const tally_saved_schema *earlier)
         tally_text_append(s->note, sizeof s->note, &used,
                           "%sshuffled block by block (--shards blocks)",
                           used ? "; " : "");
-    if (run->resume && earlier->holds_out &&
-        run_follows_blocks(run) != (earlier->order != 0))
-        run_warn(
-            run,
-            "this --shards holds out other samples than the run did so far, so it validates "
-            "on samples that it has trained on");
+    if (!run->resume || !earlier->holds_out ||
+        run_follows_blocks(run) == (earlier->order != 0))
+        return TALLY_OK;
+    return TALLY_FAIL(
+        MISMATCH,
+        "with --shards %.*s the run would validate on samples that it has trained on; resume with --shards %.*s",
+        (int)strcspn(run->options->shards, ":"), run->options->shards,
+        (int)strcspn(earlier->shards, ":"), earlier->shards);
 }
 
 /* ---- the order ---- */

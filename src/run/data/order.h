@@ -22,8 +22,9 @@ uint64_t run_max_shuffled_bytes(const tally_run *run);
 order_facts run_order_facts(const tally_run *run, const tally_saved_schema *earlier,
                             uint64_t max_shuffled_bytes);
 
-/* Reports an order that the plan has chosen, or that a resumed run changes. */
-void run_note_order(tally_run *run, const tally_saved_schema *earlier);
+/* Reports an order that the plan has chosen, and refuses one that changes the held-out samples of
+ * a resumed run. */
+tally_status run_check_order(tally_run *run, const tally_saved_schema *earlier);
 
 /* Sets up the block order of the samples, after the sampler is opened.  Local. */
 tally_status run_open_order(tally_run *run, const tally_saved_schema *earlier);

@@ -244,7 +244,9 @@ if [[ -n $MPIEXEC ]]; then
 fi
 
 TALLY_LARGE_DATA_BYTES=1 begin --data rows.svm --steps 2 --validate 100
-expect 0 "validates on samples that it has trained on" "$TALLY" train --resume run --steps 4 --shards iid
+expect 8 "trained on; resume with --shards blocks" "$TALLY" train --resume run --steps 4 --shards iid
+begin --data rows.svm --steps 2 --validate 100
+expect 8 "would validate on samples that it has trained on" "$TALLY" train --resume run --steps 4 --shards blocks
 
 # ---- without flags, a run that validation has ended among its cycles stays ended ----
 
