@@ -232,7 +232,6 @@ static tally_status scale_features(graph_input *in)
     return TALLY_OK;
 }
 
-/* In version 1 only a graph without features has an embedding, which is propagated in their place. */
 static tally_status replace_absent_features(graph_input *in)
 {
     const graph_options *o = in->options;
@@ -257,7 +256,8 @@ static tally_status replace_absent_features(graph_input *in)
                          o->file);
     }
     graph_remark(in, "the nodes have no features, and get an embedding of the edges");
-    if (in->has_version_1) return tally_node_features_embed(in->graph);
+    if (graph_schema_says(in, "embedding", "propagated"))
+        return tally_node_features_embed(in->graph);
     tally_csr_close(features);
     return TALLY_OK;
 }
@@ -335,7 +335,7 @@ static tally_status add_embedding(samples *g, graph_input *in)
             OPTION,
             "data graph: edge_embedding cannot change, since the model was trained %s one",
             is_used ? "with" : "without");
-    if (!is_used || in->has_version_1) return TALLY_OK;
+    if (!is_used || graph_schema_says(in, "embedding", "propagated")) return TALLY_OK;
     if (g->propagated)
         graph_remark(
             in, "the nodes also get an embedding of the edges (--data.edge_embedding)");

@@ -64,12 +64,13 @@ tally_status tally_graph_split_stratified(tally_graph_split *p, const tally_edge
                                           uint64_t seed, uint64_t validate,
                                           uint64_t test);
 
-/* p <- nodes in the order of a keyed permutation: the first `per_class` of each class
- * train, the next count[TALLY_VALIDATE] validate, then count[TALLY_TEST] test.  Returns
- * TALLY_OPTION when there are too few. */
+/* p <- `per_class` training nodes of each class, and uniform samples of the others as validation and test
+ * nodes.  in_one_pass: those are the first that one permutation leaves over, which favors large classes.
+ * Returns TALLY_OPTION when there are too few. */
 tally_status tally_graph_split_random(tally_graph_split *p, const tally_edges *g,
                                       uint64_t seed, uint64_t per_class,
-                                      uint64_t validate, uint64_t test);
+                                      uint64_t validate, uint64_t test,
+                                      bool in_one_pass);
 void tally_graph_split_close(tally_graph_split *p);
 
 #endif

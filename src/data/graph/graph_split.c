@@ -2,8 +2,8 @@
  *
  *     from a file    train_idx, val_idx, test_idx; or *_mask; both must agree
  *     stratified     an equal share of each class is held out, and the rest trains
- *     at random      a keyed permutation of the nodes; the first 20 of each class
- *                    train, the next 1,000 validate, the next 1,000 test
+ *     at random      20 nodes of each class train; of the others, a uniform sample
+ *                    of 1,000 validates, and another one tests
  *
  * The random split is that of Shchur et al., Pitfalls of Graph Neural Network
  * Evaluation, 2018, arXiv:1811.05868, with counts as options.  It is a function of
@@ -220,14 +220,15 @@ tally_status tally_graph_split_stratified(tally_graph_split *p, const tally_edge
 
 /* ---- at random ---- */
 
-/* A node trains while its class is short of `left`, else validates, else tests. */
-static void deal(const tally_edges *g, uint64_t seed, uint64_t *left,
+/* In the order of a keyed permutation, a free node trains while its class is short of `left`, else
+ * validates, else tests. */
+static void deal(const tally_edges *g, uint64_t seed, uint32_t pass, uint64_t *left,
                  uint64_t room[TALLY_GRAPH_SPLITS], int8_t *where)
 {
     for (size_t i = 0; i < g->nodes; i++) {
-        uint64_t node = tally_random_permute(seed, TALLY_FOR_NODES, 0, g->nodes, i);
+        uint64_t node = tally_random_permute(seed, TALLY_FOR_NODES, pass, g->nodes, i);
 
-        if (g->label[node] == TALLY_NO_LABEL) continue;
+        if (g->label[node] == TALLY_NO_LABEL || where[node] != NOWHERE) continue;
         uint64_t *mine = &left[g->label[node]];
         int split = *mine > 0                  ? TALLY_TRAIN
                     : room[TALLY_VALIDATE] > 0 ? TALLY_VALIDATE
@@ -263,7 +264,8 @@ static tally_status check_dealt(const tally_edges *g, const uint64_t *left,
 
 tally_status tally_graph_split_random(tally_graph_split *p, const tally_edges *g,
                                       uint64_t seed, uint64_t per_class,
-                                      uint64_t validate, uint64_t test)
+                                      uint64_t validate, uint64_t test,
+                                      bool in_one_pass)
 {
     uint64_t room[TALLY_GRAPH_SPLITS] = {
         [TALLY_VALIDATE] = validate, [TALLY_TEST] = test};
@@ -275,7 +277,9 @@ tally_status tally_graph_split_random(tally_graph_split *p, const tally_edges *g
     TALLY_TRY(open_where(&where, g->nodes));
     for (size_t c = 0; c < g->classes; c++)
         left[c] = per_class;
-    deal(g, seed, left, room, where);
+    /* The first nodes that the training set leaves in its own order are those of large classes. */
+    if (!in_one_pass) deal(g, seed, 0, left, (uint64_t[TALLY_GRAPH_SPLITS]){0}, where);
+    deal(g, seed, !in_one_pass, left, room, where);
     TALLY_TRY(check_dealt(g, left, room));
     return list(p, where, g->nodes);
 }

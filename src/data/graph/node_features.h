@@ -30,7 +30,7 @@ bool tally_node_features_are_absent(const tally_csr *features);
 tally_status tally_embed_nodes(const tally_edges *g, const uint32_t *node, size_t count,
                                tally_real *x);
 
-/* For version 1 of the schema: replaces the features by 64 such ones, which are then propagated. */
+/* For "embedding": "propagated": replaces the features by 64 such ones, which are then propagated. */
 tally_status tally_node_features_embed(tally_edges *g);
 
 #endif

@@ -312,9 +312,9 @@ Test(graph, a_random_split_draws_of_each_class)
 
     for (size_t i = 0; i < NODES; i++)
         label[i] = (int32_t)(i % 10 == 0 ? 2 : i % 2);
-    expect_ok(tally_graph_split_random(&a, &g, 1, 20, 100, 200));
-    expect_ok(tally_graph_split_random(&b, &g, 1, 20, 100, 200));
-    expect_ok(tally_graph_split_random(&c, &g, 2, 20, 100, 200));
+    expect_ok(tally_graph_split_random(&a, &g, 1, 20, 100, 200, false));
+    expect_ok(tally_graph_split_random(&b, &g, 1, 20, 100, 200, false));
+    expect_ok(tally_graph_split_random(&c, &g, 2, 20, 100, 200, false));
     cr_assert(a.count[TALLY_TRAIN] == 60 && a.count[TALLY_VALIDATE] == 100 &&
               a.count[TALLY_TEST] == 200 && a.total == 360);
     cr_assert(memcmp(a.node, b.node, a.total * sizeof *a.node) == 0);
@@ -328,10 +328,34 @@ Test(graph, a_random_split_draws_of_each_class)
     tally_graph_split_close(&a);
     tally_graph_split_close(&b);
     tally_graph_split_close(&c);
-    expect_fail(tally_graph_split_random(&a, &g, 1, 101, 0, 0), OPTION,
+    expect_fail(tally_graph_split_random(&a, &g, 1, 101, 0, 0, false), OPTION,
                 "class 2 lacks 1 nodes of per_class");
-    expect_fail(tally_graph_split_random(&a, &g, 1, 20, 900, 50), OPTION,
+    expect_fail(tally_graph_split_random(&a, &g, 1, 20, 900, 50, false), OPTION,
                 "10 too few for per_class, validate and test");
+}
+
+/* Class 0 has 2,800 of the 3,400 nodes that do not train.  Among 200 of them that is 165 +- 5.4. */
+Test(graph, the_held_out_sets_of_a_random_split_are_uniform)
+{
+    enum { NODES = 4000, PER_CLASS = 200, HELD_OUT = 200, SEEDS = 20 };
+
+    static int32_t label[NODES];
+    const tally_edges g = {.nodes = NODES, .classes = 3, .label = label};
+    size_t largest[2] = {0};
+
+    for (size_t i = 0; i < NODES; i++)
+        label[i] = i % 8 < 2 ? (int32_t)(i % 8) + 1 : 0;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        tally_graph_split p;
+
+        expect_ok(tally_graph_split_random(&p, &g, seed, PER_CLASS, HELD_OUT, HELD_OUT,
+                                           false));
+        for (size_t i = p.count[TALLY_TRAIN]; i < p.total; i++)
+            largest[i >= p.total - HELD_OUT] += label[p.node[i]] == 0;
+        tally_graph_split_close(&p);
+    }
+    for (size_t set = 0; set < 2; set++)
+        cr_expect(epsilon_eq(dbl, (double)largest[set] / SEEDS, 164.7, 4));
 }
 
 Test(graph, a_stratified_split_uses_every_label)

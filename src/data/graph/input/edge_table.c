@@ -182,7 +182,7 @@ static tally_status apply_options(edge_reader *r, const tally_dialect *d)
 static bool names_role(const edge_reader *r, const char *name, int role)
 {
     return graph_name_is_one_of(name, usual_names[role]) ||
-           (role != WEIGHT && !r->in->has_version_1 &&
+           (role != WEIGHT && !graph_schema_says(r->in, "endpoints", "whole_names") &&
             strstr(name, role == SOURCE ? ":START_ID" : ":END_ID"));
 }
 

@@ -7,6 +7,7 @@
 #include "data/graph/graph.h"
 #include "data/graph/input/split_columns.h"
 #include "data/io/file_name.h"
+#include "data/json.h"
 #include "data/note.h"
 
 #include <math.h>
@@ -70,12 +71,12 @@ static tally_status read_archive(graph_input *in)
     TALLY_TRY(tally_npz_read(&z, o->file));
     if (!o->directed && !o->weight) in->hash = z.hash; /* as stored runs have it */
     TALLY_TRY(tally_graph_parse(g, &z, !o->weight));
-    if (g->skips_labels || o->split || (in->has_version_1 && g->is_benchmark))
+    if (g->skips_labels || o->split || (in->needs_whole_split && g->is_benchmark))
         return TALLY_OK;
     const tally_status status = tally_graph_split_parse(g, &z);
 
     if (!status) warn_of_unused_split(in, &z);
-    if (!in->has_version_1 || tally_graph_split_count(g, TALLY_TRAIN, false))
+    if (!in->needs_whole_split || tally_graph_split_count(g, TALLY_TRAIN, false))
         return status;
     tally_error_clear();
     return tally_graph_split_clear(g);
@@ -99,6 +100,12 @@ static void number_classes(graph_input *in)
     json_object_del(json_object_get(in->schema, "graph"), "table");
 }
 
+bool graph_schema_says(const graph_input *in, const char *key, const char *value)
+{
+    return strcmp(tally_json_text_at(json_object_get(in->schema, "graph"), key),
+                  value) == 0;
+}
+
 tally_status graph_input_read(graph_input *in)
 {
     const graph_options *o = in->options;
@@ -110,20 +117,9 @@ tally_status graph_input_read(graph_input *in)
     in->is_new = !is_known && (!text || *text);
     in->schema = is_known ? json_incref(stored) : json_pack("{s:{}}", "graph");
     if (!in->schema) return TALLY_FAIL(MEMORY, "no memory for a schema");
-    json_t *own = json_object_get(in->schema, "graph");
-
-    if (in->is_new)
-        json_object_set_new(own, "version", json_integer(GRAPH_SCHEMA_VERSION));
-    const json_int_t version = json_integer_value(json_object_get(own, "version"));
-
-    if (version > GRAPH_SCHEMA_VERSION)
-        return TALLY_FAIL(
-            UNSUPPORTED,
-            "the run's graph has version %lld, but this release reads up to %d; upgrade Tally",
-            (long long)version, GRAPH_SCHEMA_VERSION);
-    in->has_version_1 = version < 2;
+    in->needs_whole_split = graph_schema_says(in, "own_split", "whole");
     g->is_directed = o->directed;
-    g->skips_labels = o->has_all_nodes && is_known;
+    g->skips_labels = o->has_all_nodes && json_object_get(in->schema, "classes");
     if (o->edges) {
         TALLY_TRY(graph_read_nodes(in));
         TALLY_TRY(graph_read_edges(in, o->edges));
@@ -184,9 +180,10 @@ static tally_status draw_split(const graph_input *in, size_t labeled,
     const uint64_t validate = size_of(o->validate, labeled, held_out),
                    test = size_of(o->test, labeled, held_out);
 
-    return per_class
-               ? tally_graph_split_random(p, g, o->seed, per_class, validate, test)
-               : tally_graph_split_stratified(p, g, o->seed, validate, test);
+    return per_class ? tally_graph_split_random(
+                           p, g, o->seed, per_class, validate, test,
+                           graph_schema_says(in, "random_split", "one_pass"))
+                     : tally_graph_split_stratified(p, g, o->seed, validate, test);
 }
 
 /* Draws the sets that the data's split lacks from its training nodes, or without those from the nodes
@@ -239,7 +236,7 @@ static bool uses_own_split(const graph_input *in)
         !(has_validation || has_test ||
           tally_graph_split_count(in->graph, TALLY_TRAIN, false)))
         return false;
-    if (in->has_version_1) return isnan(o->validate) && isnan(o->test);
+    if (in->needs_whole_split) return isnan(o->validate) && isnan(o->test);
     if ((isnan(o->validate) || !has_validation) && (isnan(o->test) || !has_test))
         return true;
     if (in->is_new)
@@ -302,7 +299,7 @@ tally_status graph_input_split(graph_input *in, tally_graph_split *p)
         labeled += g->label[v] != TALLY_NO_LABEL;
     if (o->split && !in->has_split_column) TALLY_TRY(read_split(in, o->split));
     const bool is_given = o->split || uses_own_split(in);
-    const bool is_partial = is_given && g->split && !in->has_version_1 &&
+    const bool is_partial = is_given && g->split && !in->needs_whole_split &&
                             (!tally_graph_split_count(g, TALLY_TRAIN, false) ||
                              (!o->split && (o->validate > 0 || o->test > 0)));
 

@@ -3,12 +3,19 @@
  * The schema of a graph has "features" (of a sample), "classes", perhaps "by" (a divisor for each propagated
  * feature), and an object "graph" with these optional keys:
  *
- *     "version"                        without it 1, whose runs keep their endpoints, split and embedding
  *     "node_features", "propagated"    the columns of H, and of all its hops
  *     "scaling", "unit_rows"           how H is scaled
  *     "embedding"                      the samples have one
  *     "optional_embedding"             it is 0 for half of the training nodes
  *     "training_nodes"                 the hash of a random split
+ *
+ * A stored run may have these, which no new one gets:
+ *
+ *     "embedding": "propagated"        the embedding takes the place of H
+ *     "endpoints": "whole_names"       a column such as paper:START_ID is no endpoint by its name
+ *     "own_split": "whole"             the data's split counts only with training nodes, without a given
+ *                                      size, and outside gnn-benchmark; it is never completed
+ *     "random_split": "one_pass"       see tally_graph_split_random
  *
  * A table of nodes adds "label", and the keys that node_table.c describes. */
 
@@ -19,8 +26,6 @@
 #include "data/rows/rows.h"
 
 #define GRAPH_NO_COLUMN SIZE_MAX
-
-enum { GRAPH_SCHEMA_VERSION = 2 };
 
 enum { GRAPH_REFUSE_UNKNOWN, GRAPH_SKIP_UNKNOWN };
 
@@ -42,9 +47,9 @@ typedef struct graph_input {
         *source; /* gives the stored schema, and takes the summary of a table */
     tally_edges *graph;
     json_t *schema;
-    bool is_new; /* no earlier run has decided the schema */
-    bool has_version_1;
-    bool has_split_column; /* the option split names columns */
+    bool is_new;            /* no earlier run has decided the schema */
+    bool needs_whole_split; /* "own_split" */
+    bool has_split_column;  /* the option split names columns */
     uint64_t hash;
     char remarks[512]; /* for the summary, each after "; " */
 } graph_input;
@@ -52,6 +57,9 @@ typedef struct graph_input {
 /* Fills the graph and the schema.  Close both structs also after a failure. */
 tally_status graph_input_read(graph_input *in);
 void graph_input_close(graph_input *in);
+
+/* Whether a key of the schema's object "graph" has that value. */
+bool graph_schema_says(const graph_input *in, const char *key, const char *value);
 
 /* p <- the split of the options, or else that of the data, or else a random one. */
 tally_status graph_input_split(graph_input *in, tally_graph_split *p);

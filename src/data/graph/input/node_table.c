@@ -234,7 +234,7 @@ static tally_status match_split(const node_reader *r, const tally_dialect *d,
     TALLY_TRY(match_column(r, d, "split", &c->words));
     for (int i = 0; i < TALLY_GRAPH_SPLITS; i++)
         TALLY_TRY(match_column(r, d, masks[i], &c->mask[i]));
-    if (r->in->has_version_1 && c->mask[TALLY_TRAIN] == GRAPH_NO_COLUMN)
+    if (r->in->needs_whole_split && c->mask[TALLY_TRAIN] == GRAPH_NO_COLUMN)
         c->mask[TALLY_VALIDATE] = c->mask[TALLY_TEST] = GRAPH_NO_COLUMN;
     return TALLY_OK;
 }
