@@ -157,6 +157,7 @@ static tally_status parse_arguments(job *j, int count, char *const *arguments)
     if (j->count && j->data)
         return TALLY_FAIL(OPTION, "tally predict takes a file or --data, not both: %s",
                           j->files[0]);
+    TALLY_TRY(tally_config_check_data_name(NULL, j->data));
     if (j->data && !j->model && tally_config_is_path(j->data)) {
         j->files[j->count++] = j->data;
         j->data = NULL;

@@ -7,6 +7,7 @@
 #include "base/file.h"
 #include "base/option.h"
 #include "base/spec/pairs.h"
+#include "base/system/directory.h"
 #include "base/text.h"
 #include "data/augment/augment.h"
 #include "data/detect.h"
@@ -236,24 +237,50 @@ static tally_status detect_base_model(settings *s)
     return TALLY_OK;
 }
 
-/* A word such as "images" is a path if that exists, and the source of that name is given none. */
-static bool names_path(const settings *s, const setting *data)
+/* What the name of a source stands for if a file or folder has that name too. */
+typedef enum name_meaning { MEANS_SOURCE, MEANS_PATH, MEANS_EITHER } name_meaning;
+
+/* A source such as "images" needs a path, so it is meant exactly if another option gives one. */
+static name_meaning find_meaning(const settings *s, const char *word)
 {
     static const char *const keys[] = {"data.dir", "data.train", "data.file", NULL};
-    const tally_about *source = tally_spec_member(&tally_source_family, data->value);
-    bool needs_path = false;
+    const tally_about *source = tally_spec_member(&tally_source_family, word);
+    bool needs_path = false, has_default = false;
 
-    if (!source || !data->typed || strchr(data->value, ':') ||
-        access(data->typed, F_OK) != 0)
-        return false;
+    if (!source || strchr(word, ':') || access(word, F_OK) != 0) return MEANS_SOURCE;
     for (const char *const *key = keys; *key; key++) {
         const tally_option *o = tally_options_find(source, strchr(*key, '.') + 1);
 
         if (!o || o->kind != TALLY_TEXT) continue;
-        if ((o->initial && *o->initial) || tally_settings_winner(s, *key)) return false;
+        if (s && tally_settings_winner(s, *key)) return MEANS_SOURCE;
+        has_default |= o->initial && *o->initial;
         needs_path = true;
     }
-    return needs_path;
+    return needs_path && !has_default ? MEANS_PATH : MEANS_EITHER;
+}
+
+/* A run folder is no data, and is often named after its data. */
+tally_status tally_config_check_data_name(const settings *s, const char *word)
+{
+    if (!word || find_meaning(s, word) != MEANS_EITHER ||
+        tally_exists_in(word, "checkpoints"))
+        return TALLY_OK;
+    return TALLY_FAIL(
+        OPTION,
+        "--data %s is ambiguous: write ./%s for the %s of that name, or %s: (with the colon) for the built-in source",
+        word, word, tally_is_directory(word) ? "folder" : "file", word);
+}
+
+/* A resumed run has its data already. */
+tally_status tally_config_check_data(const tally_run *run)
+{
+    const setting *data = tally_settings_winner(run->config, "data");
+    const char *out = run->options->out;
+
+    if (run->resume || !data || !data->typed || data->origin == TALLY_FROM_MANIFEST ||
+        (out && strcmp(out, data->typed) == 0))
+        return TALLY_OK;
+    return tally_config_check_data_name(run->config, data->typed);
 }
 
 /* A graph draws its own validation set, unless a split is named. */
@@ -298,7 +325,8 @@ static tally_status detect_source(settings *s)
     char spec[TALLY_SPEC_MOST];
 
     if (!data) return TALLY_OK;
-    const bool is_word = names_path(s, data);
+    const bool is_word = data->typed && !strchr(data->value, ':') &&
+                         find_meaning(s, data->typed) == MEANS_PATH;
     const char *path = is_word ? data->typed : data->value;
 
     if (!is_word && !tally_config_is_path(path)) return TALLY_OK;

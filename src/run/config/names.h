@@ -30,6 +30,13 @@ tally_status tally_config_detect_adapter(const char **adapter,
 /* Whether this value of --data names a file or folder, not a member. */
 bool tally_config_is_path(const char *data);
 
+/* Returns TALLY_OPTION if this value of --data, as it was typed, may mean both a source and a file or
+ * folder.  Either argument may be NULL.  Local. */
+tally_status tally_config_check_data_name(const settings *s, const char *word);
+
+/* That check for the --data that a resolved run was given.  Local. */
+tally_status tally_config_check_data(const tally_run *run);
+
 /* Replaces a path given to --data by the source that reads it.  Local. */
 tally_status tally_config_detect_data(settings *s);
 

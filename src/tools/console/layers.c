@@ -70,6 +70,7 @@ tally_status cli_layers_print(const char *model, const char *data)
     char spec[2 * TALLY_PATH_MOST], fitted[4 * TALLY_PATH_MOST];
     size_t length;
 
+    TALLY_TRY(tally_config_check_data_name(NULL, data));
     if (tally_config_is_path(data)) {
         TALLY_TRY(tally_source_detect(data, TALLY_HINT_NONE, spec, sizeof spec));
         data = spec;

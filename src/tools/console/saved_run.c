@@ -7,6 +7,7 @@
 #include "model/tuning/tuning.h"
 #include "run/checkpoint/description.h"
 #include "run/config/config.h"
+#include "run/config/names.h"
 #include "run/config/precedence.h"
 #include "run/data/loading.h"
 #include "run/setup/setup.h"
@@ -207,6 +208,7 @@ static tally_status resolve(launch *l)
 {
     TALLY_TRY(find_model(l));
     TALLY_TRY(l->command->resolve(l->command->job, &l->given));
+    TALLY_TRY(tally_config_check_data(&l->given));
     l->options = tally_config_json(l->given.options);
     return l->options ? TALLY_OK : TALLY_FAIL(OPTION, "%s", tally_error_sentence());
 }

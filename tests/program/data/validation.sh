@@ -64,5 +64,17 @@ classify "${ranked[@]}" --output three >/dev/null || fail "three ranks"
 expect 8 "resume with --validate 0.1" "$TALLY" train --resume three --validate 40
 expect 0 "^1 rank on" "$TALLY" train --resume three --epochs 5 --batch-size 96
 
+# The name of a source is refused beside a folder of that name, but not for a run that has begun.
+mkdir digits && cp table.csv digits/train.csv
+for command in train "train --dry-run" "eval early" "predict early"; do
+    # shellcheck disable=SC2086
+    expect 2 "ambiguous: write ./digits for the folder of that name, or digits: " "$TALLY" $command --data digits
+done
+expect 0 "360 training" "$TALLY" train --data ./digits --label kind "${quick[@]}"
+expect 0 "1437 training" "$TALLY" train --data digits: "${quick[@]}"
+expect 0 "resumed from step" "$TALLY" train --data digits --resume early
+"$TALLY" eval early >/dev/null || fail "eval beside a folder digits"
+rm -r digits
+
 "$TALLY" train --clip 1.5 --dry-run 2>said | grep -q "^clip = norm:.*max=1.5" || fail "--clip with a number"
 finish
