@@ -111,7 +111,9 @@ tally_status tally_footprint_check_plan(const tally_run *run)
     char warning[256];
 
     TALLY_TRY(memory_fit_check(&job, host));
-    if (run->comm->rank != 0 || !run->observer.warned) return TALLY_OK;
+    /* A dry run prints this warning with its memory plan, also for a model that it does not build. */
+    if (run->comm->rank != 0 || !run->observer.warned || run_internals_of(run)->is_dry)
+        return TALLY_OK;
     TALLY_TRY(memory_plan_judge_recompute(&job, warning, sizeof warning));
     if (warning[0]) run_warn(run, "%s", warning);
     return TALLY_OK;

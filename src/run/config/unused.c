@@ -65,8 +65,13 @@ static void check_options(const tally_run *run, const tally_selection *s)
     if (is_set(run, reference, NULL) && reference->read &&
         run->options->rate_scaling == TALLY_SCALING_NONE)
         run_warn(run, "--lr-reference has no effect without --lr-scaling");
-    if (run->options->zero && run->exchange.comm->size == 1)
+    if (run->options->zero &&
+        (run->exchange.comm ? run->exchange.comm->size : run->workers) == 1)
         run_warn(run, "--zero has no effect with one data-parallel rank");
+    if (run->options->validate_every && !run->sampler.validate_count && !run->like)
+        run_warn(
+            run,
+            "--validate-every has no effect without a validation set: add --validate 0.05");
 }
 
 /* ---- keys of a member ---- */

@@ -15,6 +15,7 @@
 #include "run/setup/batch_norm.h"
 #include "train/admm/admm.h"
 #include "train/learner/learner.h"
+#include "train/local/mix.h"
 #include "train/observer.h"
 
 #include <math.h>
@@ -361,7 +362,9 @@ static void check_bytes(const tally_run *run)
 void run_warn_of_method_limits(const tally_run *run)
 {
     const batch_weighting *w = &run_internals_of(run)->weighting;
+    const char *of_gossip = run->like ? NULL : gossip_warning(&run->mix);
 
+    if (of_gossip) run_warn(run, "%s", of_gossip);
     if (!run->like) check_bytes(run);
     if (run->like || !run->f->source || run->objective) return;
     if (w->classes) check_class_weights(run, w->classes);

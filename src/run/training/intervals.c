@@ -330,10 +330,6 @@ tally_status run_intervals_begin(tally_run *run)
     run->learner->control.log_step = UINT64_MAX;
     if (s->is_requested && s->requested_seconds <= 0)
         run->learner->control.checkpoint_step = run->step + 1;
-    if (run->options->validate_every && !run->sampler.validate_count)
-        run_warn(
-            run,
-            "--validate-every has no effect without a validation set: add --validate 0.05");
     return space_evaluations(s, run);
 }
 

@@ -16,7 +16,6 @@
 #include "comm/tags.h"
 #include "train/batch.h"
 #include "train/local/mix.h"
-#include "train/observer.h"
 
 typedef struct local_loop {
     train_loop loop;
@@ -145,9 +144,7 @@ static void close_local(train_loop *l)
 tally_status local_train(tally_run *run, train_speed speed)
 {
     static const train_loop_ops ops = {open_local, close_local, step, batch, drain};
-    const char *warning = gossip_warning(&run->mix);
     local_loop local = {0};
 
-    if (warning) run_warn(run, "%s", warning);
     return train_loop_run(&local.loop, &ops, run, speed);
 }

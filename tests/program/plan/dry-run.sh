@@ -17,6 +17,19 @@ refused_alike() {
     [ ! -s printed ] || fail "the dry run printed options that it refuses: $*"
 }
 
+warns_alike() {
+    train --steps 40 "$@" 2>&1 >/dev/null | grep warning: | grep -v "has learned" >real
+    train --steps 40 "$@" --dry-run 2>&1 >/dev/null | grep warning: >dry
+    [ -s real ] || fail "no warning: $*"
+    diff real dry || fail "other warnings in a dry run: $*"
+}
+
+warns_alike --trainer admm --sampling uniform
+warns_alike --rate-reference 8 --validate-every 5
+warns_alike --mix federated:pull=0.5
+warns_alike --strategy auto --exchange vote
+expect 0 "lr-reference has no effect" "$TALLY" train --model mlp:hidden=20000x20000 --rate-reference 8 --dry-run
+
 # These depend on the options and the number of ranks alone.
 seq 40 | awk 'BEGIN { print "x,label" } { print $1 "," $1 % 2 }' >table.csv
 while read -ra options; do
