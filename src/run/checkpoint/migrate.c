@@ -53,9 +53,23 @@ static void migrate_markers(migration *m)
 
 /* ---- graphs ---- */
 
+/* The first runs on a graph have no schema, and those before 0.9 no "version" in it. */
 static void migrate_graph(migration *m)
 {
-    (void)m;
+    if (!m->schema &&
+        strncmp(tally_json_text_at(m->options, "data"), "graph:", 6) == 0) {
+        set(m, m->description, "schema", json_pack("{s:{}}", "graph"));
+        m->schema = json_object_get(m->description, "schema");
+    }
+    json_t *graph = json_object_get(m->schema, "graph");
+
+    if (!json_is_object(graph)) return;
+    set(m, graph, "random_split", json_string("one_pass"));
+    if (json_object_del(graph, "version") == 0) return;
+    set(m, graph, "own_split", json_string("whole"));
+    set(m, graph, "endpoints", json_string("whole_names"));
+    if (json_object_get(graph, "embedding"))
+        set(m, graph, "embedding", json_string("propagated"));
 }
 
 /* ---- images ---- */
