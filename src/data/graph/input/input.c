@@ -7,7 +7,6 @@
 #include "data/graph/graph.h"
 #include "data/graph/input/split_columns.h"
 #include "data/io/file_name.h"
-#include "data/json.h"
 #include "data/note.h"
 
 #include <math.h>
@@ -98,12 +97,6 @@ static void number_classes(graph_input *in)
     json_object_set_new(in->schema, "classes", classes);
     json_object_del(in->schema, "label");
     json_object_del(json_object_get(in->schema, "graph"), "table");
-}
-
-bool graph_schema_says(const graph_input *in, const char *key, const char *value)
-{
-    return strcmp(tally_json_text_at(json_object_get(in->schema, "graph"), key),
-                  value) == 0;
 }
 
 tally_status graph_input_read(graph_input *in)

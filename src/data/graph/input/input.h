@@ -23,7 +23,10 @@
 #define TALLY_DATA_GRAPH_INPUT_INPUT_H
 
 #include "data/graph/adjacency.h"
+#include "data/json.h"
 #include "data/rows/rows.h"
+
+#include <string.h>
 
 #define GRAPH_NO_COLUMN SIZE_MAX
 
@@ -59,7 +62,12 @@ tally_status graph_input_read(graph_input *in);
 void graph_input_close(graph_input *in);
 
 /* Whether a key of the schema's object "graph" has that value. */
-bool graph_schema_says(const graph_input *in, const char *key, const char *value);
+static inline bool graph_schema_says(const graph_input *in, const char *key,
+                                     const char *value)
+{
+    return strcmp(tally_json_text_at(json_object_get(in->schema, "graph"), key),
+                  value) == 0;
+}
 
 /* p <- the split of the options, or else that of the data, or else a random one. */
 tally_status graph_input_split(graph_input *in, tally_graph_split *p);
