@@ -78,6 +78,7 @@ tally_status strategies_job_read(strategies_job *j, const bench_call *call,
     TALLY_TRY(tally_config_copy(&j->request, given, NULL));
     if (j->parameter_text) TALLY_TRY(read_parameters(j));
     TALLY_TRY(request_prepare(&j->request));
+    TALLY_TRY(tally_config_check_data(&j->request));
     const setting *strategy = tally_settings_winner(j->request.config, "strategy");
 
     if (strategy)
