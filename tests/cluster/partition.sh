@@ -15,9 +15,9 @@ for host in 1 2 3; do
         "ct state established accept" "udp dport 50000-50001 accept" "meta l4proto udp drop" "}" "}" |
         cluster exec "$host" nft -f - || fail "nft refuses the rules"
 done
-timeout 60 "$TALLY" cluster mpirun -n 2 "$TALLY" doctor >doctor 2>&1 </dev/null
-grep -A 1 "^wrong  *udp .*do not reach" doctor | grep -q -- "-> .*TALLY_UDP_PORTS=" ||
-    fail "the doctor misses the firewall: $(<doctor)"
+timeout 60 "$TALLY" cluster mpirun -n 2 "$TALLY" doctor >report 2>&1 </dev/null
+grep -A 1 "^wrong  *udp .*do not reach" report | grep -q -- "-> .*TALLY_UDP_PORTS=" ||
+    fail "the doctor misses the firewall: $(<report)"
 
 # The error feedback of topk belongs to single ranks.
 training=(train --data digits --model mlp:hidden=24 --batch-size 8 --threads 1 --exchange gather --compression topk
