@@ -47,7 +47,7 @@ typedef struct tally_architecture {
     /* The fields of a language model. */
     tally_decoder_parts parts; /* the modules of a block are named within it */
     bool transposed;           /* the matrices of blocks are published as in × out */
-    bool has_fixed_hash;       /* release 0.4 read it: see hash.c */
+    bool has_fixed_hash;       /* see hash.c */
 
     /* d starts zeroed, and absent keys get the defaults of transformers.  Errors go to r. */
     void (*read_config)(tally_keys *r, tally_decoder *d);

@@ -2,7 +2,7 @@
  *
  * The hash covers the tensors, and the options of the layers, so no setting can be left out.
  * It does not depend on the folder's path, on sharding, or on how config.json is written.
- * Models that release 0.4 could read keep the hash that its runs have recorded. */
+ * Architectures with has_fixed_hash contribute a fixed list of settings in place of the layers' options. */
 
 #include "base/option.h"
 #include "kernels/quantized/quantized.h"
@@ -45,7 +45,7 @@ uint64_t tally_layers_hash(const tally_layer *layers, size_t count)
     return hash;
 }
 
-static uint64_t hash_as_0_4(const tally_decoder *d)
+static uint64_t hash_fixed_settings(const tally_decoder *d)
 {
     const double settings[] = {d->epsilon,
                                (double)d->heads,
@@ -93,7 +93,7 @@ uint64_t tally_pretrained_hash(const tally_pretrained *p)
     const tally_decoder *d = &p->config.decoder;
     uint64_t hash =
         p->config.architecture->has_fixed_hash && d->rope.scaling <= TALLY_ROPE_LLAMA3
-            ? hash_as_0_4(d)
+            ? hash_fixed_settings(d)
             : p->layers_hash;
 
     for (size_t i = 0; i < p->count - p->is_untied; i++) {
