@@ -27,7 +27,7 @@ typedef struct tally_column {
     char mark;               /* the decimal mark of training; 0: it showed none */
     char unit[TALLY_UNIT_MOST]; /* a currency, "%" or "" */
     bool is_unknown_missing;    /* an unknown category sets the indicator too */
-    /* is_optional: a file may lack it, as it is mostly empty, or an earlier release may have dropped it. */
+    /* is_optional: a file may lack it, as it is mostly empty, or may hold codes or spelled-out dates. */
     bool is_optional;
     bool has_indicator; /* a last feature is 1 if the value is missing */
     bool
@@ -59,29 +59,22 @@ static inline bool tally_column_is_required(const tally_column *c)
     return c->kind != TALLY_IGNORED && !c->buckets && !c->date.order;
 }
 
-/* Version 2 reads declared types and time zones; earlier schemas have version 0.  Version 3 adds the
- * keys that schema.c lists, and reads the dates of each training file in its own order.  Version 4 reads the names
- * of months, and two-digit years that come first. */
-enum { TALLY_SCHEMA_VERSION = 4 };
-
 typedef struct tally_schema {
-    int version;
     size_t count;
     tally_column *column; /* owned; in the order of the training file */
-    char separator; /* of the training file; 0: the schema is older than this field */
-    bool named;     /* the file has a header; otherwise columns match by position */
-    bool exact;     /* cells are literal: no trimming, no NA */
-    bool fills;     /* impute missing values; otherwise drop their rows */
-    size_t label;   /* index of the label column, which is TALLY_IGNORED in `column` */
+    char separator;       /* of the training file; 0: unknown */
+    bool named; /* the file has a header; otherwise columns match by position */
+    bool exact; /* cells are literal: no trimming, no NA */
+    bool fills; /* impute missing values; otherwise drop their rows */
+    /* Restrictions that a stored model was trained with; an inferred schema has none. */
+    bool has_text_cells;    /* declared types and time zones are ignored */
+    bool has_numeric_dates; /* features/date_syntax.c */
+    bool
+        skips_unclear_dates; /* in a labeled file they are missing instead of refused */
+    size_t label; /* index of the label column, which is TALLY_IGNORED in `column` */
     /* target: the label; if TALLY_CATEGORY, its categories are the classes. */
     tally_column target;
 } tally_schema;
-
-/* A zeroed schema is about to be inferred in the current version. */
-static inline bool tally_schema_has_legacy_dates(const tally_schema *schema)
-{
-    return (schema->count || schema->version) && schema->version < 4;
-}
 
 /* One column as JSON; NULL if a category is not UTF-8.  c is closed also after a failure. */
 json_t *tally_column_to_json(const tally_column *c);

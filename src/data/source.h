@@ -50,7 +50,7 @@ uint64_t tally_sampler_partner(const tally_sampler *p, uint64_t step, uint64_t r
 
 /* The same of data that must mean what it meant to another source, by its schema:
  * names, classes and units are those of that one.  schema NULL: as tally_source_open;
- * "": the data has no schema because it was trained on before there were any. */
+ * "": the run has none, so a table has only plain numbers. */
 tally_status tally_source_open_as(tally_source *s, const char *spec,
                                   const char *schema);
 

@@ -100,9 +100,6 @@ def check_damaged_tar():
 
 
 def check_many_shards():
-    def schema(name):
-        return json.loads(Path(name, "manifest.json").read_text())["schema"]
-
     def cached():
         return len(list(Path("cache").iterdir()))
 
@@ -118,12 +115,6 @@ def check_many_shards():
     train("many", *blocks, "--steps", "9", "--output", "grouped")
     resumed = run(PROGRAM, "train", "--resume", "grouped", "--steps", "20", "--json")
     assert weights(resumed) == weights(train("many", *blocks))
-
-    # A run from the weights of one without groups keeps its blocks, and so its validation set, on the same data only.
-    train("whole.tar", *blocks, "--output", "single")
-    for data in "whole.tar", "many":
-        train(data, *blocks, "--init-from", "single", "--output", f"from-{data}")
-        assert ("groups_files" in schema(f"from-{data}")) == (data == "many")
 
 
 def check_tables():
@@ -190,7 +181,7 @@ def check_local():
     assert json.loads(done.stdout)["test_accuracy"] == 1
     train("folder", "--output", "pooled")
     local, pooled = (json.loads(Path(name, "manifest.json").read_text())["schema"] for name in ("local", "pooled"))
-    assert local == {**pooled, "groups_files": True}  # --shards local always groups files
+    assert local == pooled
     assert "rank 1: cannot read the data of its host" in on_ranks(["c", "empty"], "--shards", "local", code=3).stderr
 
 

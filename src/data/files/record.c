@@ -36,11 +36,6 @@ tally_file_record *tally_file_record_get(void)
     return current;
 }
 
-bool tally_files_are_legacy(void)
-{
-    return current && current->is_legacy;
-}
-
 void tally_warnings_add(tally_strbuf *warnings, const char *format, ...)
 {
     char text[TALLY_FILE_MESSAGE_MAX];
@@ -233,8 +228,7 @@ static tally_status restore(tally_file_record *r, search *s, const char *path,
                    ? TALLY_FAIL(MISMATCH, "a data file of the run is missing")
                    : TALLY_OK;
     if (!s->present) return TALLY_OK;
-    /* Only the first set has training files, whose list decides the rows that are held out.
-     * A run of 0.8 lacks the key, and keeps its scores. */
+    /* Only the first set has training files, whose list decides the rows that are held out. */
     if (!r->is_resumed && json_object_get(stored, "may_grow"))
         s->may_grow =
             stored == json_array_get(r->stored, 0) ? ~(1U << TALLY_TRAIN) : ~0U;

@@ -32,7 +32,6 @@ typedef struct tally_file_set {
 typedef struct tally_file_record {
     json_t *stored;  /* owned; the sets of the earlier run, or NULL */
     bool is_resumed; /* otherwise the run is evaluated */
-    bool is_legacy;  /* the run began without a record, under the rules of 0.7 */
     bool is_private; /* --shards local */
     bool is_kept;    /* by this rank, the first of its host */
 
@@ -48,9 +47,6 @@ tally_file_record *tally_file_record_set(tally_file_record *r);
 
 /* The record of this thread, or NULL. */
 tally_file_record *tally_file_record_get(void);
-
-/* Whether the run keeps the rules for parts that it had before there were records. */
-bool tally_files_are_legacy(void);
 
 /* Replaces the lists of a path by the stored ones, if there are any, and sets *is_restored.  If a stored
  * file is missing, a resumed run gets TALLY_MISMATCH, and an evaluation keeps its lists.  may_skip: the source

@@ -21,7 +21,6 @@
 #include "data/io/file_name.h"
 #include "data/source.h"
 #include "data/tabular/label_checks.h"
-#include "data/units/grouping.h"
 #include "data/units/input.h"
 
 #include <errno.h>
@@ -89,7 +88,6 @@ typedef struct image_source {
     double fraction; /* of each class for the test set */
     bool
         only_tests; /* dir is the test folder, whose samples stand in for a training set */
-    bool groups_files; /* in some folder */
     tally_image_splits splits;
     tally_image_schema schema;
     tally_real value[256]; /* scaled value of each byte */
@@ -197,16 +195,12 @@ static tally_status decode(const tally_source *s, tally_image_folder *f,
                            const tally_image_format *format)
 {
     const image_options *o = s->options;
-    const bool groups_files =
-        tally_files_are_grouped(tally_image_shards_count(&f->shards)) &&
-        tally_schema_groups_files(s->schema);
 
-    ((image_source *)s->inner)->groups_files |= groups_files;
     tally_image_cache_close(&f->cache);
     f->cache = (tally_image_cache){o->cache, *format};
-    return f->shards.n ? tally_image_shards_decode(&f->cache, &f->list, &f->shards,
-                                                   path, rules, groups_files)
-                       : tally_image_folder_decode(&f->cache, &f->list);
+    return f->shards.n
+               ? tally_image_shards_decode(&f->cache, &f->list, &f->shards, path, rules)
+               : tally_image_folder_decode(&f->cache, &f->list);
 }
 
 /* Only decoding shows how many bits the files have. */
@@ -419,8 +413,7 @@ static tally_status open(tally_source *s)
         TALLY_TRY(tally_image_samples_publish(samples_of(p, k), s, k));
     TALLY_SCOPED char *schema = tally_image_schema_print(&p->schema);
 
-    return tally_schema_record_units(
-        s, schema, &(tally_input){.groups_files = p->groups_files}, 0);
+    return tally_schema_record_units(s, schema, 0);
 }
 
 /* ---- samples ---- */

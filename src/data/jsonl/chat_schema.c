@@ -54,7 +54,6 @@ tally_status tally_chat_schema_begin(tally_tokens *t, tally_tokenizing *z,
     }
     TALLY_TRY(tally_chat_add_arguments(t, arguments));
     if (!t->chat_is_guessed) TALLY_TRY(fix_date(t));
-    z->example.messages.is_lenient = t->chat_is_guessed;
     z->format = o->template ? o->template : t->chat_was_named ? t->chat_format : NULL;
     z->example.alpaca_prompt = !z->format || strcmp(z->format, "alpaca") == 0;
     if (!z->format) return TALLY_OK;

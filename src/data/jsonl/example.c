@@ -29,25 +29,17 @@ static size_t count_of(const tally_example *x)
     return x->messages.list.n / sizeof(tally_message);
 }
 
-static tally_status refuse_key(const tally_example *x, const json_t *record,
-                               const char *key, const char *what)
-{
-    return x->messages.is_lenient ? TALLY_OK : tally_refuse_key(record, key, what);
-}
-
 /* ---- what belongs to the whole conversation ---- */
 
-static const char *system_key(const tally_example *x, const json_t *record)
+static const char *system_key(const json_t *record)
 {
-    return !x->messages.is_lenient && !tally_key_get_filled(record, "system")
-               ? "system_prompt"
-               : "system";
+    return tally_key_get_filled(record, "system") ? "system" : "system_prompt";
 }
 
 /* first: the first message of a list, which may be the system message already; or NULL. */
 static tally_status add_system(tally_example *x, const json_t *record, json_t *first)
 {
-    const char *key = system_key(x, record);
+    const char *key = system_key(record);
     tally_passage system;
 
     first = tally_messages_decode(&x->messages, first);
@@ -57,7 +49,8 @@ static tally_status add_system(tally_example *x, const json_t *record, json_t *f
 
         return json_equal(own, json_object_get(record, key))
                    ? TALLY_OK
-                   : refuse_key(x, record, key, "the messages start with another one");
+                   : tally_refuse_key(record, key,
+                                      "the messages start with another one");
     }
     TALLY_TRY(tally_key_get_text(record, key, false, &system));
     if (system.n) tally_messages_add_text(&x->messages, TALLY_ROLE_SYSTEM, system);
@@ -73,8 +66,7 @@ static tally_status read_variables(tally_example *x, const json_t *record)
     const char *key;
     json_t *value;
 
-    if (x->messages.is_lenient) more = NULL;
-    for (size_t i = 0; i < (x->messages.is_lenient ? 1 : 3); i++) {
+    for (size_t i = 0; i < 3; i++) {
         value =
             tally_messages_decode(&x->messages, tally_key_get_filled(record, keys[i]));
         if (value && (i < 2 ? !json_is_array(value) : !json_is_boolean(value)))
@@ -117,7 +109,7 @@ static tally_status add_conversation(tally_example *x, const json_t *record,
 
     if (!json_is_array(list))
         return TALLY_FAIL(FORMAT, "\"%s\" is not a list of messages", key);
-    if (json_array_size(list) && !(is_context && x->messages.is_lenient))
+    if (json_array_size(list))
         TALLY_TRY(add_system(x, record, json_array_get(list, 0)));
     return add_messages(x, list, 0, json_array_size(list), is_context);
 }
@@ -136,15 +128,11 @@ static tally_status add_prompt(tally_example *x, const json_t *record)
         const char *text = json_string_value(json_object_get(record, key));
 
         if (text && !strstr(prompt.at, text))
-            TALLY_TRY(refuse_key(x, record, key, separate));
+            TALLY_TRY(tally_refuse_key(record, key, separate));
     }
-    if (!x->messages.is_lenient) {
-        const char *system =
-            json_string_value(json_object_get(record, system_key(x, record)));
+    const char *system = json_string_value(json_object_get(record, system_key(record)));
 
-        if (!system || !strstr(prompt.at, system))
-            TALLY_TRY(add_system(x, record, NULL));
-    }
+    if (!system || !strstr(prompt.at, system)) TALLY_TRY(add_system(x, record, NULL));
     tally_messages_add_text(&x->messages, TALLY_ROLE_USER, prompt);
     return TALLY_OK;
 }
@@ -157,8 +145,8 @@ static tally_status add_instruction(tally_example *x, const json_t *record)
     x->kind = TALLY_EXAMPLE_ALPACA;
     TALLY_TRY(tally_key_get_text(record, "instruction", true, &text));
     TALLY_TRY(tally_key_get_text(record, "input", false, &input));
-    TALLY_TRY(
-        refuse_key(x, record, "context", "read it with --data.columns input=context"));
+    TALLY_TRY(tally_refuse_key(record, "context",
+                               "read it with --data.columns input=context"));
     TALLY_TRY(add_system(x, record, NULL));
     tally_strbuf_add(&both, text.at, text.n);
     if (input.n) {
@@ -281,10 +269,10 @@ static tally_status read_pair(tally_example *x, const json_t *record, const char
     return add_answer(x, record, key);
 }
 
-bool tally_example_is_pair(const tally_example *x, const json_t *record)
+bool tally_example_is_pair(const json_t *record)
 {
-    return !x->messages.is_lenient && (tally_key_get_filled(record, "chosen") ||
-                                       tally_key_get_filled(record, "rejected"));
+    return tally_key_get_filled(record, "chosen") ||
+           tally_key_get_filled(record, "rejected");
 }
 
 /* ---- any example ---- */
@@ -296,7 +284,7 @@ static tally_status read_conversation(tally_example *x, const json_t *record,
     static const char *const answers[] = {"completion", "response", "output", "answer"};
 
     TALLY_TRY(add_conversation(x, record, key, false));
-    if (x->messages.is_lenient || count_of(x) == 0 ||
+    if (count_of(x) == 0 ||
         message_at(x, count_of(x) - 1)->role == TALLY_ROLE_ASSISTANT)
         return TALLY_OK;
     for (size_t i = 0; i < sizeof answers / sizeof *answers; i++)
@@ -353,9 +341,8 @@ tally_status tally_example_read(tally_example *x, json_t *record, const char *an
     TALLY_TRY(answer ? read_pair(x, record, answer) : read_single(x, record));
     const bool has_answer = x->kind != TALLY_EXAMPLE_TEXT;
 
-    if (!x->messages.is_lenient) TALLY_TRY(tally_keys_check(record, has_answer));
-    if (x->messages.is_lenient ? x->kind == TALLY_EXAMPLE_MESSAGES : has_answer)
-        TALLY_TRY(read_variables(x, record));
+    TALLY_TRY(tally_keys_check(record, has_answer));
+    if (has_answer) TALLY_TRY(read_variables(x, record));
     x->talk.message = x->messages.list.at;
     x->talk.count = count_of(x);
     return tally_strbuf_status(&x->messages.list);

@@ -17,10 +17,10 @@ typedef struct tally_example {
     bool alpaca_prompt; /* set by the caller: instructions get Alpaca's prompt */
     tally_example_kind kind;
     tally_conversation talk;
-    tally_messages messages; /* the caller sets is_lenient, which also skips keys.h */
+    tally_messages messages;
 } tally_example;
 
-bool tally_example_is_pair(const tally_example *x, const json_t *record);
+bool tally_example_is_pair(const json_t *record);
 
 /* answer: "chosen" or "rejected", of a pair; otherwise NULL.  Returns TALLY_FORMAT,
  * TALLY_UNSUPPORTED or TALLY_MEMORY. */

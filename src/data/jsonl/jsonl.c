@@ -10,7 +10,6 @@
 #include "data/jsonl/chat_schema.h"
 #include "data/jsonl/prepare.h"
 #include "data/jsonl/summary.h"
-#include "data/rows/version.h"
 #include "data/sequences.h"
 #include "data/source.h"
 #include "data/text/chat/templates.h"
@@ -96,7 +95,6 @@ typedef struct examples {
     tally_example_split of[3];
     tally_strbuf preview;
     size_t vocabulary; /* of a tokenizer that is learned */
-    bool is_legacy;    /* data/rows/version.h */
 } examples;
 
 static size_t length_of(const jsonl *o)
@@ -172,24 +170,20 @@ static tally_status open_tokenizer(tally_source *s)
     return tally_tokens_parse(&x->tokens, learned.at);
 }
 
-static tally_status find_files(examples *x, const jsonl *o, const char *schema)
+static tally_status find_files(examples *x, const jsonl *o)
 {
     const char *const paths[] = {o->train, o->validation, o->test};
 
-    TALLY_TRY(tally_example_files_find(&x->files, paths, x->is_legacy));
+    TALLY_TRY(tally_example_files_find(&x->files, paths));
     for (size_t i = 0; i < 3; i++) {
         tally_example_split *p = &x->of[i];
 
-        p->request = (tally_row_request){TALLY_ROWS_EXAMPLES,
-                                         o->encoding,
-                                         TALLY_HEADER_TRUE,
-                                         o->separator,
-                                         o->quotes,
-                                         .may_be_one_column = true,
-                                         .is_legacy = x->is_legacy};
+        p->request = (tally_row_request){
+            TALLY_ROWS_EXAMPLES, o->encoding, TALLY_HEADER_TRUE,
+            o->separator,        o->quotes,   .may_be_one_column = true};
         p->columns = o->columns;
         p->ignore = o->ignore;
-        TALLY_TRY(tally_input_open(&p->input, &x->files.of[i], schema));
+        TALLY_TRY(tally_input_open(&p->input, &x->files.of[i]));
     }
     return TALLY_OK;
 }
@@ -223,10 +217,10 @@ static tally_status read_splits(tally_source *s, tally_tokenizing *z)
     tally_example_counts counts[3];
 
     TALLY_TRY(tally_columns_open(&z->columns, o->columns, o->ignore));
-    TALLY_TRY(find_files(x, o, s->schema));
+    TALLY_TRY(find_files(x, o));
     TALLY_TRY(open_tokenizer(s));
-    if (!x->is_legacy && !t->chat_is_guessed)
-        TALLY_TRY(tally_chat_record(t, "decodes_calls", json_true()));
+
+    TALLY_TRY(tally_chat_record(t, "decodes_calls", json_true()));
     TALLY_TRY(tally_chat_schema_begin(t, z, &chat));
     for (size_t i = 0; i < 3; i++) {
         const tally_split split = tally_stored_splits[i];
@@ -317,11 +311,10 @@ static tally_status write_schema(tally_source *s, bool divides_texts,
     TALLY_SCOPED char *tokens = tally_tokens_print(&x->tokens);
     json_auto_t *schema = tokens ? json_loads(tokens, JSON_ALLOW_NUL, NULL) : NULL;
 
-    if (!x->is_legacy) tally_reader_set_version(schema);
     if (divides_texts) json_object_set_new(schema, divides_key, json_true());
     TALLY_SCOPED char *text = json_dumps(schema, JSON_COMPACT);
 
-    return tally_schema_record_units(s, text, &x->of[TALLY_TRAIN].input, unit_bytes);
+    return tally_schema_record_units(s, text, unit_bytes);
 }
 
 static tally_status open(tally_source *s)
@@ -338,7 +331,6 @@ static tally_status open(tally_source *s)
     const tally_input *train = &x->of[TALLY_TRAIN].input;
     const tally_example_counts *c = &x->of[TALLY_TRAIN].counts;
 
-    x->is_legacy = tally_reader_is_legacy(earlier);
     z.divides_texts = o->truncate == TRUNCATE_AUTO
                           ? !earlier || json_object_get(earlier, divides_key)
                           : o->truncate == TRUNCATE_FALSE;

@@ -88,15 +88,14 @@ tally_role tally_role_of(const json_t *message)
 }
 
 /* The keys by which trainers take a message out of the loss. */
-static tally_status read_mask(const tally_messages *m, const json_t *json,
-                              tally_message *to)
+static tally_status read_mask(const json_t *json, tally_message *to)
 {
     static const char *const keys[] = {"weight", "train",          "training",
                                        "loss",   "step_loss_mask", "masked"};
 
     enum { KEYS = sizeof keys / sizeof *keys };
 
-    for (size_t i = 0; i < (m->is_lenient ? 1 : KEYS); i++) {
+    for (size_t i = 0; i < KEYS; i++) {
         const json_t *value = tally_key_get(json, keys[i]);
         const double x = json_is_number(value)    ? json_number_value(value)
                          : json_is_boolean(value) ? json_is_true(value)
@@ -225,11 +224,11 @@ tally_status tally_messages_add(tally_messages *m, json_t *message, bool is_cont
             name.at);
     tally_message to = {role->role, is_context};
 
-    TALLY_TRY(read_mask(m, json, &to));
-    if (!m->is_lenient) TALLY_TRY(refuse_keys(json));
+    TALLY_TRY(read_mask(json, &to));
+    TALLY_TRY(refuse_keys(json));
     TALLY_TRY(normalize(m, json, role, content, &to.json));
     TALLY_TRY(read_content(m, json, content, &to));
-    for (size_t i = 0; i < (m->is_lenient ? 1 : 3) && !to.reasoning.at; i++)
+    for (size_t i = 0; i < 3 && !to.reasoning.at; i++)
         TALLY_TRY(tally_key_get_text(json, reasoning[i], false, &to.reasoning));
     tally_strbuf_add(&m->list, &to, sizeof to);
     return TALLY_OK;

@@ -9,8 +9,6 @@
 typedef struct tally_messages {
     tally_strbuf list; /* of tally_message */
     json_t *kept;      /* owned: values that the messages point into */
-    /* As runs without chat settings read them: of a message's keys, only "weight" masks it. */
-    bool is_lenient;
 } tally_messages;
 
 void tally_messages_clear(tally_messages *m);

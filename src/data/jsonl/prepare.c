@@ -238,15 +238,13 @@ static tally_status hash_settings(const tally_example_split *p,
                                 z->mask,
                                 z->divides_texts,
                                 z->example.alpaca_prompt,
-                                z->example.messages.is_lenient,
+                                t->chat_is_guessed,
                                 z->records > 0,
                                 z->are_pairs,
                                 (uint64_t)q->separator,
                                 (uint64_t)q->quotes,
-                                q->is_legacy,
-                                p->input.files->are_documents,
-                                json_object_get(t->chat_settings, "decodes_calls") !=
-                                    NULL};
+
+                                p->input.files->are_documents};
 
     if (!text || !values) return TALLY_FAIL(MEMORY, "no memory for chat templates");
     TALLY_TRY(tally_tokens_hash(t, hash));
@@ -269,7 +267,6 @@ tally_status tally_example_split_prepare(tally_example_split *p, tally_tokenizin
                                      .records = z->records > 0,
                                      .are_pairs = z->are_pairs};
     p->settings.example.alpaca_prompt = z->example.alpaca_prompt;
-    p->settings.example.messages.is_lenient = z->example.messages.is_lenient;
     if (p->input.files->count || p->input.is_large)
         TALLY_TRY(hash_settings(p, z, &how.settings));
     TALLY_TRY(tally_input_divide(&p->input, &p->request));

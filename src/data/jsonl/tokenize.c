@@ -110,7 +110,7 @@ static tally_status encode_record(tally_tokenizing *z, json_t *record,
     unsigned remarks = 0;
 
     TALLY_TRY(tally_columns_apply(&z->columns, record));
-    const bool is_pair = tally_example_is_pair(&z->example, record);
+    const bool is_pair = tally_example_is_pair(record);
 
     if (z->records == 0) z->are_pairs = is_pair;
     if (is_pair != z->are_pairs)
@@ -305,7 +305,7 @@ static tally_status collect_record(tally_example *x, json_t *record,
                                    tally_columns *columns, tally_strbuf *text)
 {
     TALLY_TRY(tally_columns_apply(columns, record));
-    const bool is_pair = tally_example_is_pair(x, record);
+    const bool is_pair = tally_example_is_pair(record);
 
     for (size_t side = 0; side <= is_pair; side++) {
         TALLY_TRY(tally_example_read(x, record, is_pair ? answers[side] : NULL));

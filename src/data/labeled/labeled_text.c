@@ -108,8 +108,8 @@ static tally_status find_unlabeled(void *context, tally_strbuf *flags)
         for (size_t i = 0; i < r->files.of[split].count; i++)
             tally_strbuf_add(
                 flags,
-                &(char){(char)(!is_named && !r->schema.is_legacy &&
-                               is_unlabeled(r, r->files.of[split].path[i]))},
+                &(char){
+                    (char)(!is_named && is_unlabeled(r, r->files.of[split].path[i]))},
                 1);
     }
     return TALLY_OK;
@@ -139,7 +139,7 @@ static tally_status read_split(texts *r, tally_split split, tally_passage *skips
                             .tokens = &r->encoder.tokens,
                             .card = r->files.card,
                             .is_training = split == TALLY_TRAIN};
-    TALLY_TRY(tally_input_open(&p->input, files, s->schema));
+    TALLY_TRY(tally_input_open(&p->input, files));
     TALLY_TRY(tally_text_split_prepare(p, s, &r->schema, r->learns && p->is_training));
     *count = p->counts.rows;
     s->hash = XXH3_64bits_withSeed(&p->hash, sizeof p->hash, s->hash);
@@ -154,7 +154,7 @@ static tally_status read_splits(texts *r)
     TALLY_SCOPED_STRBUF flags = {0};
     tally_passage skips = {0};
 
-    TALLY_TRY(tally_example_files_find(&r->files, paths, r->schema.is_legacy));
+    TALLY_TRY(tally_example_files_find(&r->files, paths));
     TALLY_TRY(read_split(r, TALLY_TRAIN, &skips, &s->train_count));
     TALLY_TRY(tally_group_once("unlabeled texts", TALLY_PER_HOST, 0, find_unlabeled, r,
                                &flags));
@@ -321,7 +321,7 @@ static tally_status open(tally_source *s)
     }
     summarize(r);
     warn(r);
-    return tally_schema_record_units(s, schema, &train->input, unit_bytes);
+    return tally_schema_record_units(s, schema, unit_bytes);
 }
 
 static tally_status fetch(const tally_source *s, tally_split split,

@@ -242,8 +242,7 @@ tally_status tally_text_columns_find(size_t at[3], const tally_dialect *t,
 {
     const bool is_known = schema->texts > 0;
     const bool matches =
-        is_known && (!t->name || *schema->name[0] ||
-                     *schema->name[TALLY_LABEL_COLUMN] || schema->is_legacy);
+        is_known && (!t->name || *schema->name[0] || *schema->name[TALLY_LABEL_COLUMN]);
     size_t texts = schema->texts;
 
     at[0] = at[1] = at[TALLY_LABEL_COLUMN] = none;
@@ -267,7 +266,7 @@ tally_status tally_text_columns_find(size_t at[3], const tally_dialect *t,
                           t->file, at[TALLY_LABEL_COLUMN] + 1);
     if (matches && !t->name && !o->text && !needs_labels)
         TALLY_TRY(check_positions(t, schema, at));
-    if (!schema->is_legacy) TALLY_TRY(check_names(t, at, o));
+    TALLY_TRY(check_names(t, at, o));
     if (needs_labels && o->words && !is_known) {
         size_t words;
 
@@ -320,20 +319,19 @@ static tally_status open_rows(tally_row_reader *r, const char *path,
     for (size_t i = 0; i < 3; i++)
         columns[i] = (tally_column){known->name[i],
                                     i < known->texts ? TALLY_NUMBER : TALLY_IGNORED};
-    r->request = (tally_row_request){
-        TALLY_ROWS_TEXTS,
-        o->encoding,
-        o->header,
-        o->separator,
-        o->quotes,
-        .notation.missing = o->missing,
-        .notation.no_defaults = known->is_legacy || !o->default_missing,
-        .label = label ? label : known->name[TALLY_LABEL_COLUMN],
-        .text = o->text ? o->text : known->name[0],
-        .trained = known->texts ? &trained : NULL,
-        .may_be_one_column = !needs_labels && known->texts < 2,
-        .is_legacy = known->is_legacy,
-        .partitions = r->request.partitions};
+    r->request =
+        (tally_row_request){TALLY_ROWS_TEXTS,
+                            o->encoding,
+                            o->header,
+                            o->separator,
+                            o->quotes,
+                            .notation.missing = o->missing,
+                            .notation.no_defaults = !o->default_missing,
+                            .label = label ? label : known->name[TALLY_LABEL_COLUMN],
+                            .text = o->text ? o->text : known->name[0],
+                            .trained = known->texts ? &trained : NULL,
+                            .may_be_one_column = !needs_labels && known->texts < 2,
+                            .partitions = r->request.partitions};
     const tally_status status = tally_range_open_rows(r, path, range, has_rows);
 
     r->request.trained = NULL;

@@ -31,8 +31,8 @@ tally_status tally_text_encoder_open(tally_text_encoder *e, const char *folder,
 {
     tally_tokens *t = &e->tokens;
     char hash[sizeof schema->tokenizer];
-    /* The hash is "VOCABULARY-SETTINGS"; older runs have only the first part. */
-    const bool is_basic = *schema->tokenizer && !strchr(schema->tokenizer, '-');
+    /* The hash is "VOCABULARY-SETTINGS"; a basic tokenizer has only the first part. */
+    const bool is_basic = schema->has_basic_tokenizer;
 
     TALLY_TRY(is_basic ? tally_tokens_read_basic(t, folder)
                        : tally_tokens_read(t, folder));

@@ -26,7 +26,7 @@ void tally_text_labels_begin(tally_text_labels *l, json_t *names)
     bool uses_names =
         !classes->closed || !(s->has_aliases || tally_labels_find(classes, "0") == 0);
 
-    if (s->is_legacy || s->target.kind != TALLY_CATEGORY) return;
+    if (s->target.kind != TALLY_CATEGORY) return;
     for (size_t i = 0; i < json_array_size(names); i++)
         uses_names |= find_class(classes, names, i) >= 0;
     l->ignores_names |= names && !uses_names;
@@ -93,8 +93,7 @@ tally_status tally_text_labels_read(tally_text_labels *l, const tally_row_reader
 
     *label = -1;
     if (tally_label_is_missing(&cell, &r->dialect, column,
-                               learns ? NULL : &target->words) ||
-        (l->schema->is_legacy && tally_cell_is_one_of(&cell, TALLY_LEGACY_MISSING)))
+                               learns ? NULL : &target->words))
         return TALLY_OK;
     if (target->kind == TALLY_CATEGORY) return read_class(l, place, word, label);
     *label = 0;

@@ -8,7 +8,6 @@
 #include "data/labeled/text_schema.h"
 
 #include "data/json.h"
-#include "data/rows/version.h"
 
 #include <stdio.h>
 
@@ -43,7 +42,7 @@ tally_status tally_text_schema_parse(tally_text_schema *s, const char *text)
     s->columns = count_of(json_object_get(json, "width"));
     s->separator = *tally_json_text_at(json, "separator");
     s->has_aliases = json_is_true(json_object_get(json, "aliases"));
-    s->is_legacy = s->texts && tally_reader_is_legacy(json);
+    s->has_basic_tokenizer = json_is_true(json_object_get(json, "basic_tokenizer"));
     snprintf(s->tokenizer, sizeof s->tokenizer, "%s",
              tally_json_text_at(json, "tokenizer"));
     return TALLY_OK;
@@ -62,7 +61,8 @@ char *tally_text_schema_print(const tally_text_schema *s)
                   s->separator != '\0', "length", (json_int_t)s->length, "label",
                   tally_column_to_json(&s->target), "tokenizer", s->tokenizer);
 
-    if (!s->is_legacy) tally_reader_set_version(json);
+    if (s->has_basic_tokenizer)
+        json_object_set_new(json, "basic_tokenizer", json_true());
     return json_dumps(json, JSON_COMPACT);
 }
 

@@ -13,13 +13,13 @@ typedef struct tally_text_schema {
     /* The columns of the texts and, last, of the label. */
     char name[3][TALLY_WORD_MOST]; /* "": the file has no header */
     size_t at[3];
-    size_t columns;      /* of the training file */
-    char separator;      /* of that file; 0: it was no delimited text */
-    tally_column target; /* owned; TALLY_IGNORED: it is still to be learned */
-    bool is_legacy;      /* data/rows/version.h */
-    bool has_aliases;    /* a class also answers to its index */
-    size_t length;       /* tokens at which a text is truncated */
-    char tokenizer[24];  /* its hash; "": any */
+    size_t columns;           /* of the training file */
+    char separator;           /* of that file; 0: it was no delimited text */
+    tally_column target;      /* owned; TALLY_IGNORED: it is still to be learned */
+    bool has_basic_tokenizer; /* tally_tokens_read_basic reads it */
+    bool has_aliases;         /* a class also answers to its index */
+    size_t length;            /* tokens at which a text is truncated */
+    char tokenizer[24];       /* its hash; "": any */
 } tally_text_schema;
 
 enum { TALLY_LABEL_COLUMN = 2, TALLY_MIN_TEXT_LENGTH = 8 };

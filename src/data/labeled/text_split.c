@@ -51,8 +51,7 @@ static void close_reading(reading *r)
 static void choose_columns(column_choice *c, tally_text_schema *s, const size_t at[3],
                            const tally_dialect *d, const tally_labeled_text *o)
 {
-    if (!s->is_legacy && (o->text || o->label || o->target))
-        tally_text_columns_record(s, at, s->texts, d);
+    if (o->text || o->label || o->target) tally_text_columns_record(s, at, s->texts, d);
     *c = (column_choice){.texts = s->texts,
                          .columns = s->columns,
                          .separator = (unsigned char)s->separator};
@@ -232,7 +231,7 @@ static uint64_t hash_settings(const tally_text_split *p)
                                 s->columns,
                                 (unsigned char)s->separator,
                                 s->target.kind,
-                                s->is_legacy,
+                                s->has_basic_tokenizer,
                                 s->has_aliases,
                                 s->length,
                                 p->is_training,

@@ -83,8 +83,7 @@ tally_status tally_order_open(tally_order *o, tally_sampler *p, const tally_sour
     *o = (tally_order){.shards.order = o, .rank = ranks.rank, .ranks = ranks.ranks};
     TALLY_TRY(order_layout_open(&o->layout, s, p));
     o->hash = hash_blocks(&o->layout.of[TALLY_TRAIN]);
-    o->is_dealt = !options.keeps_units;
-    if (o->is_dealt) TALLY_TRY(order_deal(&o->layout));
+    TALLY_TRY(order_deal(&o->layout));
     if (ranks.host) {
         TALLY_TRY(assign_to_workers(o, p, ranks.host));
         range = worker < 0 ? (tally_span){0, 0} : tally_order_reach(o, p, worker);

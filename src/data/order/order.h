@@ -17,7 +17,6 @@ typedef struct tally_order {
     int rank, ranks;
     /* hash: changes with the division of the training set into blocks and hosts. */
     uint64_t hash;
-    bool is_dealt; /* deal.h */
 } tally_order;
 
 /* The workers are the last p->size ranks. */

@@ -62,11 +62,10 @@ struct order_shuffle {
 static const order_block *block_of(const order_shuffle *s, const lane *l,
                                    uint64_t epoch, uint64_t i)
 {
-    const uint64_t drawn = tally_random_permute(s->options.seed, TALLY_FOR_SHARDS,
-                                                epoch * s->lanes + l->phase, l->blocks,
-                                                s->options.keeps_units ? i : 0);
+    const uint64_t drawn = tally_random_permute(
+        s->options.seed, TALLY_FOR_SHARDS, epoch * s->lanes + l->phase, l->blocks, 0);
 
-    return l->block + (s->options.keeps_units ? drawn : (drawn + i) % l->blocks);
+    return l->block + (drawn + i) % l->blocks;
 }
 
 static tally_span blocks_of(const lane *l, size_t window)
@@ -295,9 +294,7 @@ static size_t count_blocks(const order_split *train, tally_span range)
 static double window_fraction(const order_split *train, const shuffle_options *options)
 {
     const double bytes = (double)train->bytes + 1;
-    const double min = options->keeps_units
-                           ? 0
-                           : MIN_LANES * MIN_WINDOW_BLOCKS / (double)train->blocks;
+    const double min = MIN_LANES * MIN_WINDOW_BLOCKS / (double)train->blocks;
 
     if (options->window > 0) return options->window;
     return fmin(fmax(fmax(default_window, min) * bytes, min_window_bytes),

@@ -13,8 +13,6 @@ typedef struct shuffle_options {
     double window;
     bool reads_ahead; /* this and the next change no order */
     bool releases;    /* the memory of blocks that have been used */
-    /* keeps_units: the blocks are not dealt (deal.h), as in the runs of release 0.7. */
-    bool keeps_units;
 } shuffle_options;
 
 /* Positions [first, first + count) of an epoch, sorted by lane, and a part of that list.

@@ -92,12 +92,12 @@ static tally_status open_in_python(tally_arrow_reader *r, const tally_row_reques
         TALLY_TRY(tally_python_open(&r->python, &tally_script_arrow, purpose));
     }
     TALLY_TRY(tally_partitions_read(path, q, &partitions));
-    json_t *request = json_pack(
-        "{s:s, s:s, s:O, s:o?, s:b, s:b, s:b, s:b}", "call", "open", "path", path,
-        "partitions", partitions, "table", is_table ? describe_table(q) : NULL,
-        "keeps_binary", r->keeps_binary, "names_classes", q->content < TALLY_ROWS_TEXTS,
-        "drops_nulls", q->content == TALLY_ROWS_EXAMPLES && !q->is_legacy,
-        "keeps_types", q->keeps_types);
+    json_t *request =
+        json_pack("{s:s, s:s, s:O, s:o?, s:b, s:b, s:b, s:b}", "call", "open", "path",
+                  path, "partitions", partitions, "table",
+                  is_table ? describe_table(q) : NULL, "keeps_binary", r->keeps_binary,
+                  "names_classes", q->content < TALLY_ROWS_TEXTS, "drops_nulls",
+                  q->content == TALLY_ROWS_EXAMPLES, "keeps_types", q->keeps_types);
 
     return call(r, request, &r->schema);
 }

@@ -51,7 +51,7 @@ tally_status tally_column_file_open(const char *path, json_t **footer)
     TALLY_TRY(tally_read_at(path, 0, head, sizeof head));
     if (memcmp(head, TALLY_COLUMN_FILE_MAGIC, 6) != 0) return TALLY_OK;
     if (head[6] != FORMAT_VERSION)
-        return TALLY_FAIL(FORMAT, "%s has the format %d; this release reads format %d",
+        return TALLY_FAIL(FORMAT, "%s has the format %d; this Tally reads format %d",
                           path, head[6], FORMAT_VERSION);
     const uint64_t end = (uint64_t)info.st_size - sizeof n;
 

@@ -180,7 +180,7 @@ static const char *name_in(const char *folder, const char *path)
 
 /* role: the split for which the folder was named; UNNAMED: it is the input of a prediction. */
 static tally_status choose_splits(tally_example_files *f, const tally_file_list *all,
-                                  const char *folder, split role, bool is_legacy)
+                                  const char *folder, split role)
 {
     TALLY_SCOPED split *of = tally_allocate(all->count, sizeof *of);
     split to[] = {TRAIN, VALIDATION, TEST, UNUSED, UNUSED};
@@ -191,8 +191,7 @@ static tally_status choose_splits(tally_example_files *f, const tally_file_list 
     for (size_t i = 0; i < all->count; i++) {
         const char *name = name_in(folder, all->path[i]);
 
-        of[i] = is_legacy ? tally_split_of_path(name, all->are_documents)
-                          : find_split(f, all->path[i], name, all);
+        of[i] = find_split(f, all->path[i], name, all);
         count[of[i]]++;
         is_one_set |=
             strcmp(tally_json_text_at(json_object_get(f->card, "files"), name),
@@ -202,10 +201,9 @@ static tally_status choose_splits(tally_example_files *f, const tally_file_list 
     for (size_t i = 0; role == UNNAMED && f->is_train_unnamed && i < all->count; i++)
         if (of[i] < UNNAMED && tally_split_word_is_inner(name_in(folder, all->path[i])))
             of[i] = UNNAMED;
-    for (split s = TRAIN; s < UNUSED && !is_legacy; s++)
+    for (split s = TRAIN; s < UNUSED; s++)
         TALLY_TRY(keep_one_format(f, all, of, s));
-    if (is_legacy || !(count[TRAIN] + count[UNNAMED]))
-        to[VALIDATION] = count[TEST] ? UNUSED : TEST;
+    if (!(count[TRAIN] + count[UNNAMED])) to[VALIDATION] = count[TEST] ? UNUSED : TEST;
     if (role == VALIDATION && count[VALIDATION] + count[TEST]) {
         to[TRAIN] = UNUSED;
         to[count[VALIDATION] ? VALIDATION : TEST] = TRAIN;
@@ -277,9 +275,9 @@ static tally_status remove_descriptions(tally_listing *l, size_t root)
 }
 
 static tally_status find_in_folder(tally_example_files *f, const char *folder,
-                                   split role, const char *extensions, bool is_legacy)
+                                   split role, const char *extensions)
 {
-    TALLY_SCOPED_LISTING l = {extensions, .is_legacy = is_legacy};
+    TALLY_SCOPED_LISTING l = {extensions};
 
     TALLY_TRY(tally_listing_read(&l, folder));
     TALLY_TRY(remove_descriptions(&l, strlen(folder)));
@@ -295,13 +293,12 @@ static tally_status find_in_folder(tally_example_files *f, const char *folder,
         return TALLY_FAIL(FILE, "%s has no %s files", folder,
                           extensions ? extensions
                                      : "JSON Lines, Parquet, Arrow, CSV or text");
-    const tally_status status =
-        is_legacy ? TALLY_OK : tally_card_read(folder, &f->card);
+    const tally_status status = tally_card_read(folder, &f->card);
 
     f->is_folder = true;
     f->lacks_yaml = status == TALLY_UNSUPPORTED;
     if (!f->lacks_yaml) TALLY_TRY(status);
-    if (!is_legacy) TALLY_TRY(find_partitions(all, strlen(folder)));
+    TALLY_TRY(find_partitions(all, strlen(folder)));
     for (size_t i = 0; i < 3; i++) {
         f->of[i].are_documents = all->are_documents;
         memcpy(f->of[i].partitions, all->partitions, sizeof all->partitions);
@@ -310,7 +307,7 @@ static tally_status find_in_folder(tally_example_files *f, const char *folder,
         tally_name_list_add(&f->left_out, name_in(folder, l.hidden.path[i]), NULL);
     for (size_t i = 0; l.shards.count && i < l.texts.count; i++)
         tally_name_list_add(&f->left_out, name_in(folder, l.texts.path[i]), NULL);
-    TALLY_TRY(choose_splits(f, all, folder, role, is_legacy));
+    TALLY_TRY(choose_splits(f, all, folder, role));
     tally_file_list_sort(&l.others);
     for (size_t i = 0; i < l.others.count; i++) {
         tally_name_list_add(&f->left_out, name_in(folder, l.others.path[i]), NULL);
@@ -324,7 +321,7 @@ static tally_status find_in_folder(tally_example_files *f, const char *folder,
 /* ---- any path ---- */
 
 static tally_status list(tally_example_files *f, const char *path, split role,
-                         const char *extensions, bool is_legacy)
+                         const char *extensions)
 {
     struct stat facts;
     const bool exists = stat(path, &facts) == 0;
@@ -332,7 +329,7 @@ static tally_status list(tally_example_files *f, const char *path, split role,
     *f = (tally_example_files){.has_parts = exists ? S_ISDIR(facts.st_mode)
                                                    : strpbrk(path, "*?[") != NULL};
     if (!f->has_parts) return tally_file_list_add(&f->of[TRAIN], path);
-    if (exists) return find_in_folder(f, path, role, extensions, is_legacy);
+    if (exists) return find_in_folder(f, path, role, extensions);
     const char *slash = memrchr(path, '/', strcspn(path, "*?[\\"));
 
     TALLY_TRY(tally_file_list_match(&f->of[TRAIN], path));
@@ -341,9 +338,9 @@ static tally_status list(tally_example_files *f, const char *path, split role,
 
 /* New files may make a folder unreadable, which does not matter to a run that has recorded its own. */
 static tally_status find(tally_example_files *f, const char *path, split role,
-                         const char *extensions, bool is_legacy)
+                         const char *extensions)
 {
-    const tally_status status = list(f, path, role, extensions, is_legacy);
+    const tally_status status = list(f, path, role, extensions);
     tally_error error;
     bool is_restored;
 
@@ -358,10 +355,10 @@ static tally_status find(tally_example_files *f, const char *path, split role,
     return status;
 }
 
-static tally_status find_splits(tally_example_files *f, const char *const path[3],
-                                const char *extensions, bool is_legacy)
+tally_status tally_parts_find(tally_example_files *f, const char *const path[3],
+                              const char *extensions)
 {
-    TALLY_TRY(find(f, path[TRAIN], TRAIN, extensions, is_legacy));
+    TALLY_TRY(find(f, path[TRAIN], TRAIN, extensions));
     TALLY_TRY(tally_file_record_add(path[TRAIN], f->of,
                                     1U << TRAIN |
                                         (path[VALIDATION] ? 0 : 1U << VALIDATION) |
@@ -373,7 +370,7 @@ static tally_status find_splits(tally_example_files *f, const char *const path[3
         unsigned examined = 1U << s;
 
         if (!path[s]) continue;
-        TALLY_TRY(find(&other, path[s], s, extensions, is_legacy));
+        TALLY_TRY(find(&other, path[s], s, extensions));
         while (from > TRAIN && !other.of[from].count)
             examined |= 1U << --from;
         TALLY_TRY(tally_file_record_add(path[s], other.of, examined));
@@ -385,22 +382,15 @@ static tally_status find_splits(tally_example_files *f, const char *const path[3
     return TALLY_OK;
 }
 
-tally_status tally_example_files_find(tally_example_files *f, const char *const path[3],
-                                      bool is_legacy)
+tally_status tally_example_files_find(tally_example_files *f, const char *const path[3])
 {
-    return find_splits(f, path, NULL, is_legacy);
-}
-
-tally_status tally_parts_find(tally_example_files *f, const char *const path[3],
-                              const char *extensions)
-{
-    return find_splits(f, path, extensions, false);
+    return tally_parts_find(f, path, NULL);
 }
 
 tally_status tally_input_parts_find(tally_example_files *f, const char *path,
                                     const char *extensions)
 {
-    return find(f, path, UNNAMED, extensions, false);
+    return find(f, path, UNNAMED, extensions);
 }
 
 void tally_example_files_describe(const tally_example_files *f, char *text,

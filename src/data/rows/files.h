@@ -23,11 +23,11 @@ typedef struct tally_example_files {
 } tally_example_files;
 
 /* Finds the files of each split; the training set has at least one.  A split whose path is NULL
- * has those of the training folder.  is_legacy: version.h.  Close f also after a failure.  Returns
+ * has those of the training folder.  Close f also after a failure.  Returns
  * TALLY_FILE, TALLY_FORMAT, TALLY_OPTION or TALLY_MEMORY.  A run that is continued gets the files
  * that it has recorded (data/files/record.h). */
-tally_status tally_example_files_find(tally_example_files *f, const char *const path[3],
-                                      bool is_legacy);
+tally_status tally_example_files_find(tally_example_files *f,
+                                      const char *const path[3]);
 
 /* Finds the files of each split, for parts of another format.  extensions: such as ".npy
  * .npz". */

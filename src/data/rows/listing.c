@@ -63,9 +63,8 @@ static bool is_skipped(const char *name)
 
     if (strncmp(name, "__", 2) == 0) return !strchr(name, '=');
     /* state.jsonl, license_plates.csv and the folder licenses/ may be data. */
-    if (strncasecmp(name, "state.jsonl", 11) == 0) return tally_files_are_legacy();
-    if (strncasecmp(name, "license", 7) == 0 && name[7] && name[7] != '.' &&
-        !tally_files_are_legacy())
+    if (strncasecmp(name, "state.jsonl", 11) == 0) return false;
+    if (strncasecmp(name, "license", 7) == 0 && name[7] && name[7] != '.')
         return tally_name_ends_in(name, texts) ||
                (!strchr(name, '.') && strncmp(name, "LICENSE", 7) == 0);
     for (size_t i = 0; i < sizeof starts / sizeof *starts; i++)
@@ -113,13 +112,12 @@ static bool is_shard(const tally_listing *l, const char *path, const char *name)
     const bool is_rare = tally_name_ends_in(name, TALLY_RARE_PARQUET_EXTENSIONS);
 
     if ((is_rare || tally_name_ends_in(name, tally_codec_extensions)) &&
-        (tally_files_are_legacy() || has_unpacked_copy(path)))
+        has_unpacked_copy(path))
         return false;
     if (is_rare) return !l->extensions || strstr(l->extensions, ".parquet");
     if (l->extensions) return tally_name_is_of(name, l->extensions);
     return tally_name_is_of(name, shards) ||
-           (!l->is_legacy && *name != '_' && !strchr(name, '.') &&
-            tally_file_is_arrow(path));
+           (*name != '_' && !strchr(name, '.') && tally_file_is_arrow(path));
 }
 
 /* Spark also compresses parts without rows. */
@@ -170,7 +168,7 @@ static tally_status list_entry(tally_listing *l, const char *folder, const char 
                    ? TALLY_OK
                    : tally_file_list_add(&l->others, path);
     if (error) return TALLY_FAIL(FILE, "cannot open %s: %s", path, strerror(error));
-    if (to == &l->shards && !l->is_legacy && is_hidden(path + root)) to = &l->hidden;
+    if (to == &l->shards && is_hidden(path + root)) to = &l->hidden;
     if (!is_empty(path, facts.st_size)) return tally_file_list_add(to, path);
     if (may_be_empty(folder, name)) return TALLY_OK;
     return tally_file_list_add(to == &l->shards ? &l->empty : &l->others, path);
@@ -184,7 +182,7 @@ static tally_status list_folder(tally_listing *l, const char *folder, size_t roo
 
     if (depth > DEPTH_MAX)
         return TALLY_FAIL(FILE, "%s is more than %d folders deep", folder, DEPTH_MAX);
-    if (!l->is_probe && !l->is_legacy && !is_hidden(folder + root))
+    if (!l->is_probe && !is_hidden(folder + root))
         TALLY_TRY(tally_table_log_read(folder, depth == 0, &current));
     for (size_t i = 0; i < json_array_size(current); i++)
         TALLY_TRY(list_entry(l, folder, json_string_value(json_array_get(current, i)),

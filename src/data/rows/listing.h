@@ -12,7 +12,6 @@
 typedef struct tally_listing {
     const char *extensions; /* of the shards; NULL: files of rows, and texts */
     bool is_probe;          /* stop at the first image, and read no table's log */
-    bool is_legacy;         /* version.h */
 
     tally_file_list shards, texts;
     tally_file_list hidden; /* shards such as _temporary/0/part-0.parquet */

@@ -43,7 +43,7 @@ static bool has_recurring_cell(const tally_preview *p, size_t i)
     return false;
 }
 
-bool tally_prose_has_sentence(const tally_preview *p, size_t record)
+static bool has_sentence(const tally_preview *p, size_t record)
 {
     for (size_t k = p->first[record]; k < p->first[record + 1]; k++) {
         const tally_cell *c = &p->cell[k];
@@ -116,10 +116,9 @@ static tally_status guess_header(const tally_preview *p, const char *file,
                                                below.words > 3 * (double)below.values;
     }
     is_row |= !is_header && has_recurring_cell(p, i);
-    is_header |=
-        score_names(p, i, q) ||
-        (p->columns > 1 && p->count > i + 2 && !tally_prose_has_sentence(p, i) &&
-         (is_unlike_rows || !q->trained || q->trained->named));
+    is_header |= score_names(p, i, q) ||
+                 (p->columns > 1 && p->count > i + 2 && !has_sentence(p, i) &&
+                  (is_unlike_rows || !q->trained || q->trained->named));
     *first = q->header == TALLY_HEADER_TRUE || (is_header && !is_row) ? i + 1 : 0;
     if (*first || is_row || !is_unlike_rows) return TALLY_OK;
     return TALLY_FAIL(
@@ -148,7 +147,7 @@ static bool is_one_column(const tally_preview *p, const tally_row_request *q,
     if (p->columns == 1 || p->separator == ' ') return true;
     if (is_txt && q->header != TALLY_HEADER_TRUE)
         return tally_preview_width(p, 0) == 1 || find_names(p, q) != 1;
-    const size_t first = q->is_legacy ? 0 : find_names(p, q);
+    const size_t first = find_names(p, q);
 
     if (first)
         return tally_preview_width(p, 0) == 1 &&
@@ -184,7 +183,7 @@ tally_status tally_prose_detect(tally_preview *p, const tally_stream *s, char se
         if (has_lines) return status;
     }
     if (status || q->header == TALLY_HEADER_FALSE) return status;
-    *first = q->is_legacy || has_default_names(p, q) ? 1 : find_names(p, q);
+    *first = has_default_names(p, q) ? 1 : find_names(p, q);
     if (!*first) TALLY_TRY(guess_header(p, s->name, q, first));
     /* Only R's row index lacks a name; other extra cells come from unquoted separators. */
     if (*first && tally_preview_width(p, *first - 1) < p->columns &&

@@ -11,6 +11,4 @@
 tally_status tally_prose_detect(tally_preview *p, const tally_stream *s, char separator,
                                 const tally_row_request *q, size_t *first);
 
-bool tally_prose_has_sentence(const tally_preview *p, size_t record);
-
 #endif

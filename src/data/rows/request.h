@@ -27,8 +27,7 @@ typedef struct tally_row_request {
     const char *label, *text;    /* a column's name or number */
     const tally_schema *trained; /* read only while the file is opened */
     bool may_be_one_column;      /* of texts */
-    bool is_legacy;              /* data/rows/version.h */
-    bool keeps_types; /* of the columns of a table; earlier schemas read them as text */
+    bool keeps_types; /* of the columns of a table; otherwise they are read as text */
     bool skips_cells; /* of Parquet and Arrow, whose columns the caller reads instead */
     const char *partitions; /* of the file's list; without effect if `trained` is set */
     const char *extra_partitions; /* the same, but also if the model lacks them */

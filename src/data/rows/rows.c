@@ -27,10 +27,8 @@ static bool repeats_header(const tally_row_reader *r)
     bool has_letters = false;
 
     for (size_t k = 0; name && k < r->record.columns; k++) {
-        const size_t bom = k == 0 && !r->request.is_legacy && c->n >= 3 &&
-                                   memcmp(c->at, "\xef\xbb\xbf", 3) == 0
-                               ? 3
-                               : 0;
+        const size_t bom =
+            k == 0 && c->n >= 3 && memcmp(c->at, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
 
         if (strlen(name[k]) + bom != c[k].n ||
             memcmp(name[k], c[k].at + bom, c[k].n - bom) != 0)
@@ -48,7 +46,7 @@ static bool is_blank(const tally_row_reader *r)
     const tally_cell *c = r->record.cell;
     const bool fits = r->record.count == r->record.columns;
 
-    if (r->request.content >= TALLY_ROWS_TEXTS && !r->request.is_legacy && fits &&
+    if (r->request.content >= TALLY_ROWS_TEXTS && fits &&
         (c->n ? *c->at == '`' : *c->at == '"'))
         return false;
     return tally_records_is_blank(&r->record) ||
@@ -60,8 +58,7 @@ static tally_status check_record(tally_row_reader *r, bool *is_row)
 {
     const tally_row_request *q = &r->request;
     const tally_records *c = &r->record;
-    const bool keeps_all =
-        q->notation.exact || (q->is_legacy && c->exact && (c->count > 1 || c->cell->n));
+    const bool keeps_all = q->notation.exact;
     const char *advice =
         q->content == TALLY_ROWS_TABLE
             ? ""

@@ -171,7 +171,7 @@ bool tally_label_is_missing(const tally_cell *c, const tally_dialect *d, size_t 
     if (!tally_cell_is_missing(c, &d->notation)) return false;
     const tally_cell t = tally_cell_trimmed(c);
 
-    /* Earlier releases made a category of a marker with blanks. */
+    /* A trained model may have a marker with blanks as a category. */
     if (c->n == 0 ||
         (tally_cell_is_listed(c, &d->notation) && (!trained || t.n == c->n)))
         return true;

@@ -306,7 +306,7 @@ static tally_status read_splits(tally_source *s, tally_passage piped)
     for (tally_split i = 0; i < 3; i++) {
         tally_sparse_split *p = &t->of[i];
 
-        TALLY_TRY(tally_input_open(&p->input, &t->files.of[i], s->schema));
+        TALLY_TRY(tally_input_open(&p->input, &t->files.of[i]));
         if (p->input.is_transient && !piped.at) {
             TALLY_TRY(tally_stream_open(&t->piped, "-", NULL));
             TALLY_TRY(tally_stream_expect_table(&t->piped));
@@ -355,7 +355,7 @@ static tally_status write_schema(tally_source *s)
                                          hash_text, t, &hash)
                       : hash_text(t, &hash));
     if (hash.n) memcpy(&s->hash, hash.at, sizeof s->hash);
-    if (text) return tally_schema_record_units(s, text, train, unit_bytes);
+    if (text) return tally_schema_record_units(s, text, unit_bytes);
     free(s->schema);
     s->schema = NULL;
     return TALLY_OK;

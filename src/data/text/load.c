@@ -9,7 +9,8 @@
  * A run needs the folder of its pretrained model anyway, so it does not copy that
  * tokenizer, only its special tokens and chat templates, which publishers revise.
  * "chat" is the chat format that the run was trained with, and "chat_settings"
- * what chat/templates.h lists. */
+ * what chat/templates.h lists.  A stored model may need "chat_is_guessed" (chat/guess.c), or
+ * "basic_tokenizer" in place of the settings of a folder (tally_tokens_read_basic). */
 
 #include "base/allocation.h"
 #include "base/file.h"
@@ -173,7 +174,10 @@ static json_t *published_to_json(const tally_tokens *t)
     json_t *json = json_pack("{s:s, s:s, s:s}", "tokens", "published", "folder",
                              tally_mirror_original(t->folder), "xxh3", hash);
 
-    if (!tally_settings_are_complete(k->settings)) return json;
+    if (!tally_settings_are_complete(k->settings)) {
+        json_object_set_new(json, "basic_tokenizer", json_true());
+        return json;
+    }
     json_t *settings = json_copy(k->settings);
 
     json_object_del(settings, added_key);
@@ -195,10 +199,10 @@ char *tally_tokens_print(const tally_tokens *t)
         bad |= json_object_set_new(json, "chat", json_string(t->chat_format));
     if (t->chat_was_named)
         bad |= json_object_set_new(json, "chat_was_named", json_true());
-    if (!t->chat_is_guessed && (*t->chat_format || json_object_size(t->chat_settings)))
-        bad |= json_object_set_new(json, "chat_settings",
-                                   t->chat_settings ? json_incref(t->chat_settings)
-                                                    : json_object());
+    if (t->chat_is_guessed)
+        bad |= json_object_set_new(json, "chat_is_guessed", json_true());
+    if (json_object_size(t->chat_settings))
+        bad |= json_object_set(json, "chat_settings", t->chat_settings);
     return bad ? NULL : json_dumps(json, JSON_COMPACT);
 }
 
@@ -223,8 +227,9 @@ static tally_status read_with_recorded(tally_tokens *t, const json_t *schema,
     json_t *recorded = json_object_get(schema, "settings");
     json_auto_t *current = NULL;
 
-    if (!recorded || !tally_exists_in(path, "."))
+    if (json_is_true(json_object_get(schema, "basic_tokenizer")))
         return tally_tokens_read_basic(t, path);
+    if (!recorded || !tally_exists_in(path, ".")) return tally_tokens_read(t, path);
     TALLY_TRY(tally_tokenizer_settings_read(&current, path));
     if (tally_tokenizer_settings_hash(current) !=
         json_integer_value(json_object_get(schema, "settings_hash")))
@@ -280,7 +285,7 @@ tally_status tally_tokens_parse_at(tally_tokens *t, const char *text,
         snprintf(t->chat_format, sizeof t->chat_format, "%s", chat);
     t->chat_was_named = json_is_true(json_object_get(schema, "chat_was_named"));
     t->chat_settings = json_incref(json_object_get(schema, "chat_settings"));
-    t->chat_is_guessed = chat && !t->chat_settings;
+    t->chat_is_guessed = json_is_true(json_object_get(schema, "chat_is_guessed"));
     return TALLY_OK;
 }
 

@@ -122,7 +122,7 @@ static tally_status read_whole(tally_source *s)
     }
     s->hash = all->hash;
     s->classes = all->classes;
-    return tally_schema_record_units(s, (const char *)(all + 1), in, 0);
+    return tally_schema_record_units(s, (const char *)(all + 1), 0);
 }
 
 /* ---- any text ---- */
@@ -139,7 +139,7 @@ static tally_status read_text(tally_source *s)
     TALLY_SCOPED char *schema = tally_tokens_print(&t->large.tokens);
 
     s->classes = tally_tokens_classes(&t->large.tokens);
-    return tally_schema_record_units(s, schema, &t->of->input, unit_bytes);
+    return tally_schema_record_units(s, schema, unit_bytes);
 }
 
 static tally_status check_samples(const tally_source *s)
@@ -250,7 +250,7 @@ static tally_status open(tally_source *s)
     for (size_t i = 0; i < 3; i++) {
         t->files[i] =
             (tally_file_list){i == TALLY_TEST && o->test ? &o->test : &o->file, 1};
-        TALLY_TRY(tally_input_open(&t->of[i].input, &t->files[i], s->schema));
+        TALLY_TRY(tally_input_open(&t->of[i].input, &t->files[i]));
     }
     TALLY_TRY(read_text(s));
     TALLY_TRY(tally_windows_publish(s));

@@ -53,7 +53,7 @@ typedef struct tally_tokens {
     char chat_format[16];  /* the format that a run was trained with; "": the model's */
     bool chat_was_named;   /* by an option, so it applies to examples of every kind */
     json_t *chat_settings; /* owned, or NULL; see chat/templates.h */
-    bool chat_is_guessed;  /* the run has a chat format and no settings: chat/guess.c */
+    bool chat_is_guessed;  /* a format stands for the model's template: chat/guess.c */
     /* tokenizer: owned; NULL: no added tokens, GPT-2's pieces. */
     struct tally_tokenizer *tokenizer;
 } tally_tokens;

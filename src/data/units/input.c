@@ -26,8 +26,7 @@ uint64_t tally_hash_texts(uint64_t seed, const char *const *text, size_t n)
     return seed;
 }
 
-tally_status tally_input_open(tally_input *in, const tally_file_list *files,
-                              const char *schema)
+tally_status tally_input_open(tally_input *in, const tally_file_list *files)
 {
     *in = (tally_input){files, calloc(files->count + 1, sizeof *in->file)};
     if (!in->file) return TALLY_FAIL(MEMORY, "no memory for %zu files", files->count);
@@ -41,8 +40,7 @@ tally_status tally_input_open(tally_input *in, const tally_file_list *files,
     }
     in->unit_bytes = tally_unit_bytes(in->bytes);
     in->block_bytes = tally_block_bytes(in->bytes);
-    in->groups_files =
-        tally_files_are_grouped(files->count) && tally_schema_groups_files(schema);
+    in->groups_files = tally_files_are_grouped(files->count);
     in->is_large =
         !in->is_transient &&
         (tally_group_get()->local || in->bytes > SMALL_UNITS_MAX * tally_unit_bytes(0));
@@ -176,22 +174,16 @@ uint64_t tally_recorded_unit_bytes(const char *schema, const tally_input *train)
 }
 
 tally_status tally_schema_record_units(tally_source *s, const char *text,
-                                       const tally_input *train, uint64_t unit_bytes)
+                                       uint64_t unit_bytes)
 {
-    const bool groups_files =
-        train->groups_files ||
-        ((unit_bytes || s->schema) && tally_schema_groups_files(s->schema));
-    json_auto_t *json = text && (unit_bytes || groups_files)
-                            ? json_loads(text, JSON_ALLOW_NUL, NULL)
-                            : NULL;
+    json_auto_t *json =
+        text && unit_bytes ? json_loads(text, JSON_ALLOW_NUL, NULL) : NULL;
 
-    if (unit_bytes)
-        json_object_set_new(json, unit_key, json_integer((json_int_t)unit_bytes));
-    if (groups_files) tally_schema_set_groups_files(json);
+    json_object_set_new(json, unit_key, json_integer((json_int_t)unit_bytes));
     free(s->schema);
-    s->schema = unit_bytes || groups_files ? json_dumps(json, JSON_COMPACT)
-                : text                     ? strdup(text)
-                                           : NULL;
+    s->schema = unit_bytes ? json_dumps(json, JSON_COMPACT)
+                : text     ? strdup(text)
+                           : NULL;
     return s->schema ? TALLY_OK
                      : TALLY_FAIL(MEMORY, "no memory for the schema of the data");
 }

@@ -20,9 +20,8 @@ typedef struct tally_input {
     tally_block_store *store;
 } tally_input;
 
-/* Reads the sizes and times of the files.  schema: the source's.  Close `in` also after a failure. */
-tally_status tally_input_open(tally_input *in, const tally_file_list *files,
-                              const char *schema);
+/* Reads the sizes and times of the files.  Close `in` also after a failure. */
+tally_status tally_input_open(tally_input *in, const tally_file_list *files);
 void tally_input_close(tally_input *in);
 
 /* The key for tally_group_once of a result that depends on the files and on `settings`. */
@@ -54,10 +53,9 @@ tally_status tally_range_open_rows(tally_row_reader *r, const char *path,
  * their summaries.  Returns that size, or 0 for any other run.  schema NULL: the run is new. */
 uint64_t tally_recorded_unit_bytes(const char *schema, const tally_input *train);
 
-/* Replaces s->schema by `text`, which may be NULL, with that size in it, and with whether
- * the run groups files. */
+/* Replaces s->schema by `text`, which may be NULL, with that size in it. */
 tally_status tally_schema_record_units(tally_source *s, const char *text,
-                                       const tally_input *train, uint64_t unit_bytes);
+                                       uint64_t unit_bytes);
 
 /* The hash of any other run is taken in two passes over all rows.  It replaces
  * s->hash, the hash of the summaries, under which it is cached.  Collective. */

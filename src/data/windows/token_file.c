@@ -43,20 +43,16 @@ static bool has_header(tally_passage head)
 
 /* No vocabulary has more than 2^19 tokens, and no text has a token below 8 in every other place.  A
  * small negative number, such as a label of -100, tells nothing. */
-static size_t detect_width(tally_passage head, uint64_t size)
+static size_t detect_width(tally_passage head)
 {
-    const bool is_legacy = tally_files_are_legacy();
     uint64_t half[2] = {0};
 
     for (size_t i = 0; i < head.n / 4; i++)
-        if (is_legacy || word_at(head, i) < UINT32_MAX - UINT8_MAX)
-            half[i % 2] |= word_at(head, i);
+        if (word_at(head, i) < UINT32_MAX - UINT8_MAX) half[i % 2] |= word_at(head, i);
     const uint64_t bits = half[0] | half[1];
 
-    if ((is_legacy && size % 4) || !bits ||
-        !(bits >> 16 == 0 || (bits >> 19 == 0 && bits & 0xff00)))
-        return 2;
-    return half[1] || is_legacy ? 4 : 8;
+    if (!bits || !(bits >> 16 == 0 || (bits >> 19 == 0 && bits & 0xff00))) return 2;
+    return half[1] ? 4 : 8;
 }
 
 static tally_status parse_header(tally_token_file *f, const char *name,
@@ -95,7 +91,7 @@ tally_status tally_token_file_parse(tally_token_file *f, const char *name,
             FORMAT,
             "%s is %s, expected uncompressed tokens; --data.dtype uint16 reads it anyway",
             name, type.name);
-    const size_t detected = detect_width(head, size);
+    const size_t detected = detect_width(head);
 
     if (!width) width = detected;
     *f = (tally_token_file){0, width, size / width, detected};

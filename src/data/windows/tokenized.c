@@ -97,8 +97,7 @@ static tally_status read_layouts(void *context, tally_strbuf *out)
 static uint64_t layouts_key(const split_files *p)
 {
     const tally_input *in = &p->windows->input;
-    const uint64_t settings =
-        2 * (uint64_t)p->options->dtype + tally_files_are_legacy();
+    const uint64_t settings = 2 * (uint64_t)p->options->dtype;
 
     return tally_replay_is_active()
                ? XXH3_64bits_withSeed(&settings, sizeof settings, in->stamp) | 1
@@ -314,7 +313,7 @@ static tally_status open(tally_source *s)
     TALLY_TRY(tally_parts_find(&t->files, paths, ".bin"));
     tally_windows_begin(t->of, o->length, o->stride);
     for (size_t i = 0; i < 3; i++)
-        TALLY_TRY(tally_input_open(&t->of[i].input, &t->files.of[i], s->schema));
+        TALLY_TRY(tally_input_open(&t->of[i].input, &t->files.of[i]));
     const uint64_t recorded = tally_recorded_unit_bytes(s->schema, &t->of->input);
     const uint64_t unit_bytes = recorded ? recorded : t->of->input.unit_bytes;
 
@@ -328,8 +327,7 @@ static tally_status open(tally_source *s)
     snprintf(ids, sizeof ids, "{\"tokens\":\"ids\",\"count\":%zu}", s->classes);
     TALLY_SCOPED char *schema = t->tokens.count ? tally_tokens_print(&t->tokens) : NULL;
 
-    return tally_schema_record_units(s, t->tokens.count ? schema : ids, &t->of->input,
-                                     unit_bytes);
+    return tally_schema_record_units(s, t->tokens.count ? schema : ids, unit_bytes);
 }
 
 static void close(tally_source *s)

@@ -21,9 +21,6 @@ enum { TALLY_RUN_FORMAT = 3 }; /* the one that is written */
 
 #define TALLY_RUN_FORMAT_NAME "tally run 3"
 
-/* "tally run 3" gives 3; anything else gives 0. */
-unsigned long tally_description_format(const json_t *json);
-
 /* Parses NUL-terminated text; the caller owns the result.  Checks the checksum, the
  * format and that "options" is an object.  path is used in error messages.  Returns
  * TALLY_CORRUPT if the text was modified, TALLY_FORMAT if it is newer or no
@@ -50,6 +47,10 @@ tally_status tally_description_of_published(json_t **description, const char *di
  * metadata of such a file, under TALLY_DESCRIPTION_KEY. */
 bool tally_description_is_embedded(const char *path);
 #define TALLY_DESCRIPTION_KEY "tally"
+
+/* In a migrated description whose data may have another hash or other blocks without having changed.  In a
+ * checkpoint its value is the stored hash, if the same rows still have that one; otherwise "". */
+#define UNCHECKED_DATA_KEY "unchecked_data"
 
 /* A stored option that is a count; 0 if it is missing. */
 uint64_t tally_description_count(const json_t *description, const char *option);

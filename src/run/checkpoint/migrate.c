@@ -4,8 +4,8 @@
  * age by the keys that they lack; "version" does not, because a resume renews it and keeps the schema.
  *
  * What a stored model's predictions depend on becomes a field of the schema that says what is done.
- * Everything else follows the current rules.  If these give the same data another hash, the hash is
- * cleared, so the run resumes once without that check.
+ * Everything else follows the current rules.  If these give the same data another hash, the run resumes
+ * once without that check: see UNCHECKED_DATA_KEY.
  *
  * Each step runs for every description of format 1 or 2, also an export's, which has few options. */
 
@@ -20,7 +20,8 @@
 typedef struct migration {
     json_t *description;
     json_t *options, *schema; /* in the description; NULL if it has none */
-    bool clears_data_hash;    /* in a checkpoint's manifest */
+    bool clears_data_hash;    /* the same rows have another hash */
+    bool may_read_other_rows; /* and only then has another hash */
     bool lacks_memory;
 } migration;
 
@@ -81,18 +82,88 @@ static void migrate_images(migration *m)
 
 /* ---- tables, texts and the sample order ---- */
 
+static bool has(const json_t *object, const char *key)
+{
+    return json_object_get(object, key) != NULL;
+}
+
+static bool has_source(const migration *m, const char *name)
+{
+    const char *data = tally_json_text_at(m->options, "data");
+
+    return strcspn(data, ":") == strlen(name) && strncmp(data, name, strlen(name)) == 0;
+}
+
+/* Version 2 (0.8) read declared types and time zones, 3 (0.9) refused dates of an unclear order, and
+ * 4 (1.0) read the names of months.  Up to 0.7, small tables had another reader, and no "input_bytes". */
 static void migrate_table(migration *m)
 {
-    (void)m;
+    json_t *table = has(m->schema, "columns")
+                        ? m->schema
+                        : json_object_get(json_object_get(m->schema, "graph"), "table");
+    const json_int_t version = json_integer_value(json_object_get(table, "version"));
+
+    m->clears_data_hash |= has_source(m, "csv") && !has(table, "input_bytes");
+    if (!table) return;
+    m->may_read_other_rows |= has(table, "input_bytes") && !has(table, "groups_files");
+    if (version < 2) set(m, table, "cells", json_string("text"));
+    if (version < 3) set(m, table, "unclear_dates", json_string("missing"));
+    if (version < 4) set(m, table, "dates", json_string("numeric"));
+    json_object_del(table, "version");
+    json_object_del(table, "groups_files");
+}
+
+/* 0.5 began to render chat templates exactly.  0.6 began to read all settings of a tokenizer, and changed
+ * the rules for quotes, headers, missing labels and folders, which it marked with "reader". */
+static void migrate_texts(migration *m)
+{
+    const char *hash = tally_json_text_at(m->schema, "tokenizer");
+
+    if (has(m->schema, "chat") && !has(m->schema, "chat_settings"))
+        set(m, m->schema, "chat_is_guessed", json_true());
+    if (has(m->schema, "folder") ? !has(m->schema, "settings")
+                                 : *hash && !strchr(hash, '-'))
+        set(m, m->schema, "basic_tokenizer", json_true());
+    if (!has_source(m, "jsonl") && !has_source(m, "labeled_text")) return;
+    m->may_read_other_rows |= !has(m->schema, "reader");
+    json_object_del(m->schema, "reader");
+}
+
+/* 0.8 changed the rules for folders, tar shards and int64 tokens, grouped small files, dealt the blocks, and
+ * began to list the files.  A run that began without that list got one with "legacy" when it was resumed. */
+static void migrate_files(migration *m)
+{
+    static const char *const sources[] = {
+        "csv", "libsvm", "jsonl", "labeled_text", "text", "tokenized", "pictures"};
+    json_t *files = json_object_get(m->description, "files");
+    const char *version = tally_json_text_at(m->description, "version");
+    const bool is_early = files ? has(files, "legacy") : strcmp(version, "0.8") < 0;
+
+    for (size_t i = 0; i < sizeof sources / sizeof *sources; i++)
+        m->may_read_other_rows |= is_early && has_source(m, sources[i]);
+    m->may_read_other_rows |=
+        has(m->schema, "unit_bytes") && !has(m->schema, "groups_files");
+    json_object_del(m->schema, "groups_files");
+    json_object_del(m->description, "dealt");
+    json_object_del(files, "legacy");
+}
+
+/* ---- exports ---- */
+
+/* The first ones, of commit de9f6b6, do not name their permutation of the weights.  No export has a "version". */
+static void migrate_export(migration *m)
+{
+    if (!has(m->description, "version") && !has(m->description, "torch_order"))
+        set(m, m->description, "torch_order", json_integer(1));
 }
 
 /* ---- descriptions ---- */
 
 static bool is_outdated(const json_t *description)
 {
-    const unsigned long format = tally_description_format(description);
+    const char *format = tally_json_text_at(description, "format");
 
-    return format == 1 || format == 2;
+    return strcmp(format, "tally run 1") == 0 || strcmp(format, "tally run 2") == 0;
 }
 
 static void migrate(migration *m)
@@ -106,6 +177,11 @@ static void migrate(migration *m)
     migrate_graph(m);
     migrate_images(m);
     migrate_table(m);
+    migrate_texts(m);
+    migrate_files(m);
+    migrate_export(m);
+    if (m->clears_data_hash || m->may_read_other_rows)
+        set(m, m->description, UNCHECKED_DATA_KEY, json_string(""));
     set(m, m->description, "format", json_string(TALLY_RUN_FORMAT_NAME));
 }
 
@@ -150,7 +226,13 @@ tally_status tally_migrate_checkpoint(json_t *manifest)
     migrate(&m);
     for (size_t i = 0; i < json_array_size(files); i++)
         add_readers(&m, manifest, json_array_get(files, i));
-    if (m.clears_data_hash && json_object_get(manifest, "data"))
+    json_t *hash = json_object_get(manifest, "data");
+
+    if (!json_is_string(hash)) return status_of(&m);
+    if (m.may_read_other_rows && !m.clears_data_hash)
+        set(&m, m.description, UNCHECKED_DATA_KEY, json_incref(hash));
+    /* Those of 0.1 lack the description, which would tell whether the data is a table. */
+    if (m.may_read_other_rows || m.clears_data_hash || !m.description)
         set(&m, manifest, "data", json_string("0000000000000000"));
     return status_of(&m);
 }

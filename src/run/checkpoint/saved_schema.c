@@ -3,11 +3,10 @@
  *     "schema": {...}      columns, scaling and classes, as the data source reports them
  *     "held_out": "1"      the seed of the validation split
  *     "blocks": "9f..."    in block order, the hash of the division into blocks
- *     "dealt": true        in block order, whether lanes have blocks of all files
+ *     "validates": false   the held-out rows are not those with which the run began
  *     "files": {...}       the list of files, which run/data/files.c reads and writes
  *
- * They are in the run's description, and so in each checkpoint.  Older runs lack them:
- * their tables are read as they were then, and their main seed made the split. */
+ * They are in the run's description, and so in each checkpoint. */
 
 #include "run/checkpoint/saved_schema.h"
 
@@ -16,8 +15,6 @@
 #include "base/spec/pairs.h"
 #include "data/json.h"
 #include "data/order/order.h"
-#include "data/rows/version.h"
-#include "data/units/grouping.h"
 #include "model/pretrained/pretrained.h"
 #include "run/checkpoint/description.h"
 #include "run/config/names.h"
@@ -28,7 +25,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A stored spec lacks the keys that later releases have added. */
+/* A stored spec may leave out keys that have their default. */
 static bool is_same_source(const char *stored, const char *spec)
 {
     char complete[TALLY_SPEC_MOST];
@@ -43,6 +40,17 @@ static bool is_same_source(const char *stored, const char *spec)
     if (options) tally_options_close(about, options);
     if (!is_valid) tally_error_clear();
     return is_valid && strcmp(complete, spec) == 0;
+}
+
+/* A run that only takes the weights renders chat templates exactly, may replace the adopted ones with
+ * --data.templates, and may have a larger table. */
+static void prepare_for_new_run(json_t *schema, const tally_run *run)
+{
+    json_object_del(schema, "chat_is_guessed");
+    if (tally_spec_has_key(run->options->data, "templates"))
+        json_object_del(json_object_get(schema, "chat_settings"), "adopted");
+    if (json_object_get(schema, "one_unit"))
+        json_object_set_new(schema, "one_unit", json_string("if_small"));
 }
 
 static tally_status extract(tally_saved_schema *m, const tally_run *run,
@@ -61,27 +69,17 @@ static tally_status extract(tally_saved_schema *m, const tally_run *run,
     snprintf(m->exchange, sizeof m->exchange, "%s",
              tally_json_text_at(options, "exchange"));
     m->order = strtoull(tally_json_text_at(description, "blocks"), NULL, 16);
-    m->keeps_units = m->order && !json_is_true(json_object_get(description, "dealt"));
+    m->is_unchecked = json_object_get(description, UNCHECKED_DATA_KEY) != NULL;
+    m->skips_validation = (run->resume || run->like) &&
+                          json_is_false(json_object_get(description, "validates"));
     snprintf(m->shards, sizeof m->shards, "%s", tally_json_text_at(options, "shards"));
     if (!split_seed) split_seed = json_object_get(options, "seed");
     if (json_is_string(split_seed))
         m->apart = strtoull(json_string_value(split_seed), NULL, 10);
-    /* An older run that only supplies initial weights does not constrain the data. */
-    if (!schema && !run->resume && !run->like) return TALLY_OK;
-    /* A new run renders chat templates exactly, whatever the older one took them for. */
-    if (!run->resume && !run->like && json_object_get(schema, "chat") &&
-        !json_object_get(schema, "chat_settings"))
-        json_object_set_new(schema, "chat_settings", json_object());
-    /* Its --data.templates replaces the templates that the older one adopted. */
-    if (!run->resume && !run->like &&
-        tally_spec_has_key(run->options->data, "templates"))
-        json_object_del(json_object_get(schema, "chat_settings"), "adopted");
-    /* It reads texts by today's rules, but holds out the images that the older one did. */
-    if (!run->resume && !run->like && !json_object_get(schema, "picture"))
-        tally_reader_set_version(schema);
-    /* It groups small files, unless the older one's validation set depends on its blocks. */
-    if (!run->resume && !run->like && !(m->order && m->holds_out && m->has_same_data))
-        tally_schema_set_groups_files(schema);
+    if (!run->resume && !run->like) {
+        if (!schema) return TALLY_OK;
+        prepare_for_new_run(schema, run);
+    }
     m->schema = schema ? json_dumps(schema, JSON_COMPACT) : strdup("");
     return m->schema ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for a schema");
 }
@@ -119,8 +117,8 @@ tally_status tally_saved_schema_write(const job_outline *job, json_t *descriptio
     if (order)
         bad |= json_object_set_new(description, "blocks",
                                    json_sprintf("%016" PRIx64, order->hash));
-    if (order && order->is_dealt)
-        bad |= json_object_set_new(description, "dealt", json_true());
+    if (job->sampler->held_out && !job->sampler->validate_count)
+        bad |= json_object_set_new(description, "validates", json_false());
     if (s->schema && *s->schema)
         bad |= json_object_set_new(description, "schema",
                                    json_loads(s->schema, JSON_REJECT_DUPLICATES, NULL));

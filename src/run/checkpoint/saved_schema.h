@@ -17,7 +17,8 @@ typedef struct tally_saved_schema {
     uint64_t epochs, steps; /* its planned length */
     bool holds_out, has_same_data; /* as far as --data tells */
     uint64_t order;                /* in block order, the hash of its blocks; else 0 */
-    bool keeps_units;              /* in block order, without data/order/deal.h */
+    bool is_unchecked;             /* it has UNCHECKED_DATA_KEY */
+    bool skips_validation;         /* it has trained on rows that are now held out */
     bool has_overheads;            /* its simulation charges more than gradients */
     char exchange[PLAN_EXCHANGE_MAX]; /* its --exchange */
     char shards[64];                  /* its --shards */

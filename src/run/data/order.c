@@ -157,13 +157,25 @@ static tally_status check_workers(const tally_run *run, const tally_shards *shar
         unused);
 }
 
+void run_stop_validating(tally_run *run)
+{
+    if (!run->sampler.held_out || !run->sampler.validate_count) return;
+    run->sampler.validate_count = 0;
+    run_alarm(
+        run,
+        "the run stops validating: the rows that are now held out may be ones that it has trained on");
+}
+
 /* Other blocks would give another order and another validation set. */
-static tally_status check_blocks(const tally_run *run,
-                                 const tally_saved_schema *earlier)
+static tally_status check_blocks(tally_run *run, const tally_saved_schema *earlier)
 {
     if (!(run->resume || (run->like && earlier->has_same_data && earlier->holds_out)) ||
         !earlier->order || earlier->order == run_internals_of(run)->order->hash)
         return TALLY_OK;
+    if (earlier->is_unchecked) {
+        run_stop_validating(run);
+        return TALLY_OK;
+    }
     return TALLY_FAIL(
         MISMATCH,
         "the data has other blocks than when this run began; use the same files%s and the same TALLY_BLOCK_BYTES",
@@ -182,7 +194,6 @@ tally_status run_open_order(tally_run *run, const tally_saved_schema *earlier)
     if (!host || !order) return TALLY_FAIL(MEMORY, "no memory for the sample order");
     if (is_private) TALLY_TRY(find_hosts(run, host));
     TALLY_TRY(choose_shuffle(run, &shuffle));
-    shuffle.keeps_units = (run->resume || run->like) && earlier->keeps_units;
     TALLY_TRY(tally_order_open(
         order, &run->sampler, &run->source,
         (order_ranks){c->rank, c->size, is_private ? host : NULL}, shuffle));

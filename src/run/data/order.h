@@ -30,6 +30,9 @@ tally_status run_check_order(tally_run *run, const tally_saved_schema *earlier);
 tally_status run_open_order(tally_run *run, const tally_saved_schema *earlier);
 void run_close_order(tally_run *run);
 
+/* Ends the validation on held-out rows, which stay out of training, and says so.  Local. */
+void run_stop_validating(tally_run *run);
+
 /* Keeps a run that only measures speed to one block, if possible one that this host has. */
 void run_confine_order(tally_run *trial, const tally_run *real);
 

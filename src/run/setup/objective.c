@@ -73,6 +73,8 @@ static tally_status open_sampler(tally_run *run, const tally_saved_schema *earli
     run->sampler.anew = o->sampling == 1;
     if (!earlier->found) return TALLY_OK;
     run->sampler.apart = earlier->apart;
+    if (earlier->skips_validation && run->sampler.held_out)
+        run->sampler.validate_count = 0;
     run->planned = earlier->steps
                        ? earlier->steps
                        : earlier->epochs * tally_divide_up(run->sampler.train_count,

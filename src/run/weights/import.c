@@ -4,8 +4,8 @@
  *       -> pairs with the tensors of the model (match_tensors.c)
  *       -> values in Tally's order (torch_order.c)
  *
- * The metadata say which order the file has: Tally's own, that of an export by release
- * de9f6b6, or else PyTorch's. */
+ * The metadata say which order the file has: Tally's own, the one that an export
+ * names, or else PyTorch's. */
 
 #include "run/weights/import.h"
 
@@ -14,6 +14,7 @@
 #include "model/tuning/tuning.h"
 #include "model/weights/weight_files.h"
 #include "run/checkpoint/description.h"
+#include "run/checkpoint/migrate.h"
 #include "run/weights/gpt2_weights.h"
 #include "run/weights/match_tensors.h"
 
@@ -84,25 +85,20 @@ static tally_status check_names(const importer *in)
         in->path, own);
 }
 
-/* The version of the permutation in a file of tally export; 1: it names none. */
-static json_int_t exported_order(const char *description)
-{
-    json_auto_t *json = json_loads(description, 0, NULL);
-    const json_t *order = json_object_get(json, TALLY_TORCH_ORDER_KEY);
-
-    return order ? json_integer_value(order) : 1;
-}
-
 static tally_status find_order(importer *in)
 {
     const char *format = tally_safetensors_metadata(in->header, "format"),
                *description =
                    tally_safetensors_metadata(in->header, TALLY_DESCRIPTION_KEY);
-    json_int_t version = description ? exported_order(description) : TALLY_TORCH_ORDER;
+    json_auto_t *json = description ? json_loads(description, 0, NULL) : NULL;
 
     if (format && strcmp(format, "tally") == 0) return TALLY_OK;
+    TALLY_TRY(tally_migrate_description(json));
+    const json_t *order = json_object_get(json, TALLY_TORCH_ORDER_KEY);
+    const json_int_t version = order ? json_integer_value(order) : TALLY_TORCH_ORDER;
+
     if (version == 1) {
-        tally_torch_permute_legacy(&in->model);
+        tally_torch_permute_by_width(&in->model);
         return TALLY_OK;
     }
     if (version != TALLY_TORCH_ORDER)

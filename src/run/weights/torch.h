@@ -43,8 +43,8 @@ tally_torch_tensor *tally_torch_tensor_of(const tally_torch_model *m,
 
 /* ---- torch_order.c ---- */
 
-/* The key in the description of an exported file that tells it from the files of release
- * de9f6b6, which need tally_torch_permute_legacy. */
+/* The key in the description of an exported file for its permutation: 1 is
+ * tally_torch_permute_by_width, and 2 is tally_torch_permute. */
 #define TALLY_TORCH_ORDER_KEY "torch_order"
 
 enum { TALLY_TORCH_ORDER = 2 };
@@ -53,8 +53,8 @@ enum { TALLY_TORCH_ORDER = 2 };
  * Returns TALLY_UNSUPPORTED, naming a layer, when no permutation does; or TALLY_MEMORY. */
 tally_status tally_torch_permute(tally_torch_model *m);
 
-/* Sets them as release de9f6b6 did when it exported. */
-void tally_torch_permute_legacy(tally_torch_model *m);
+/* Sets them by the width of each tensor alone, which PyTorch may not agree with. */
+void tally_torch_permute_by_width(tally_torch_model *m);
 
 /* The index into t->at of the value that PyTorch has at index i. */
 size_t tally_torch_index(const tally_torch_tensor *t, size_t i);

@@ -172,23 +172,23 @@ tally_status tally_torch_permute(tally_torch_model *m)
     return TALLY_OK;
 }
 
-/* ---- files of release de9f6b6 ---- */
+/* ---- files with "torch_order": 1 ---- */
 
-static bool passed_by_legacy(const tally_layer *l)
+static bool keeps_width(const tally_layer *l)
 {
     return l->to.count == 2 && l->out == l->in && !has_matrix(l);
 }
 
-/* That release followed only the first input of each layer back to an image, and permuted the
+/* Follows only the first input of each layer back to an image, and permutes the
  * last axis of every tensor that is as long as the layer's input: also the bias of a square
  * layer.  This must stay as it is, so that reading undoes what was written. */
-void tally_torch_permute_legacy(tally_torch_model *m)
+void tally_torch_permute_by_width(tally_torch_model *m)
 {
     for (size_t i = 0; i < m->layer_count; i++) {
         const tally_layer *l = &m->layers[i];
         size_t at = l->reads[0];
 
-        while (at > 0 && passed_by_legacy(&m->layers[at - 1]))
+        while (at > 0 && keeps_width(&m->layers[at - 1]))
             at = m->layers[at - 1].reads[0];
         tally_torch_axis in = flattened(at ? &m->layers[at - 1].to : &l->net->samples);
 

@@ -300,7 +300,7 @@ tally_status tally_inference_load(tally_inference *m, const tally_source *s)
 
 /* ---- the public functions ---- */
 
-/* Runs of the first release have no schema; their data, read as it was then, may have one. */
+/* The data of a run without a schema may have one. */
 static tally_status load_for_data(tally_inference *m, const tally_source *data)
 {
     if (!data->schema || !*data->schema) return tally_inference_load(m, data);

@@ -251,9 +251,7 @@ double tally_inference_date(const tally_inference *model, size_t column,
     tally_time t[TALLY_DATE_ORDERS];
 
     if (d->order &&
-        tally_date_scan(&cell, tally_schema_has_legacy_dates(&model->table), t) >>
-                d->order &
-            1)
+        tally_date_scan(&cell, model->table.has_numeric_dates, t) >> d->order & 1)
         tally_date_hours(d, t[d->order], &hours);
     return hours;
 }

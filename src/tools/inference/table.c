@@ -33,7 +33,7 @@ static tally_status open_table(table *t, const tally_inference *m, const char *p
     if (tally_provides(t->about, NULL, "csv_columns"))
         t->options.missing = ((const tally_csv *)t->stored)->missing;
     t->schema = m->table;
-    t->schema.exact = false; /* a model of any release takes missing values */
+    t->schema.exact = false; /* every model takes missing values */
     t->reader = (tally_csv_reader){
         .options = &t->options, .path = path, .part = TALLY_PART_TEST};
     file->request = tally_csv_request(&t->options, &t->schema);

@@ -149,7 +149,7 @@ static tally_status add_other_columns(predict_input *r)
     TALLY_SCOPED char *schema = tally_schema_print(&r->schema);
 
     q.label = NULL;
-    TALLY_TRY(tally_input_open(&in, &r->files, NULL));
+    TALLY_TRY(tally_input_open(&in, &r->files));
     TALLY_TRY(tally_column_union_find(
         &r->files, in.file, q,
         tally_hash_texts(0, (const char *[]){schema, q.encoding}, 2), &t->columns,

@@ -119,7 +119,6 @@ static tally_status open(predict_input *r, const predict_request *a)
     TALLY_TRY(tally_text_schema_parse(&p->schema, a->schema_text));
     const bool chooses = !*p->schema.name[0];
 
-    p->schema.is_legacy = false;
     if (o->length)
         p->schema.length = tally_max((size_t)o->length, TALLY_MIN_TEXT_LENGTH);
     TALLY_TRY(tally_text_encoder_open(

@@ -90,7 +90,7 @@ static json_t *list_and_print(tally_file_record *r)
     snprintf(folder, sizeof folder, "%s", scratch_path(""));
     tally_file_record_clear(r);
     tally_file_record_set(r);
-    expect_ok(tally_example_files_find(&files, (const char *[3]){folder}, false));
+    expect_ok(tally_example_files_find(&files, (const char *[3]){folder}));
     tally_file_record_set(NULL);
     tally_example_files_close(&files);
     expect_ok(tally_file_record_print(r, &sets));

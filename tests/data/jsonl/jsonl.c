@@ -210,7 +210,7 @@ Test(jsonl, reads_preference_pairs_in_every_layout)
 }
 
 /* The template writes no tags around a question, but has only the literals of ChatML. */
-Test(jsonl, renders_the_chats_of_a_run_without_chat_settings_as_it_did)
+Test(jsonl, renders_a_guessed_template_by_its_format)
 {
     static const char line[] =
         "{\"messages\": [" ASK ", " SAY("a") "], \"label\": false}";
@@ -221,7 +221,7 @@ Test(jsonl, renders_the_chats_of_a_run_without_chat_settings_as_it_did)
     json_auto_t *schema = json_loads(s.schema, 0, NULL);
 
     tally_source_close(&s);
-    json_object_del(schema, "chat_settings");
+    json_object_set_new(schema, "chat_is_guessed", json_true());
     json_object_set_new(schema, "chat", json_string("model"));
     json_object_set_new(
         json_object_get(schema, "settings"), "chat_template",
@@ -230,18 +230,20 @@ Test(jsonl, renders_the_chats_of_a_run_without_chat_settings_as_it_did)
                     "{% endfor %}"));
     char *text = json_dumps(schema, JSON_COMPACT);
 
-    snprintf(spec, sizeof spec, "jsonl:train=%s", scratch_path("rows"));
+    snprintf(spec, sizeof spec, "jsonl:train=%s,ignore=label", scratch_path("rows"));
     expect_ok(tally_source_open_as(&s, spec, text));
     cr_assert_str_eq(strchr(tally_sequences_of(&s)->preview, '\n') + 1,
                      CHAT("a") "»\n");
-    cr_assert_str_eq(s.schema, text);
+    json_auto_t *kept = json_loads(s.schema, 0, NULL);
+
+    cr_assert(json_equal(kept, schema), "%s", s.schema);
     tally_source_close(&s);
     free(text);
 }
 
 #define GOOD "{\"text\": \"abc\"}\n\n"
 
-Test(jsonl, tests_on_the_validation_files_in_a_run_without_a_reader_version)
+Test(jsonl, validates_on_the_validation_files_of_a_folder)
 {
     char spec[4400];
     tally_source s;
@@ -251,17 +253,7 @@ Test(jsonl, tests_on_the_validation_files_in_a_run_without_a_reader_version)
     snprintf(spec, sizeof spec, "jsonl:train=%s", scratch_path(""));
     expect_ok(tally_source_open(&s, spec));
     cr_assert(s.validate_count == 1 && s.test_count == 0);
-    json_auto_t *schema = json_loads(s.schema, 0, NULL);
-
     tally_source_close(&s);
-    json_object_del(schema, "reader");
-    char *text = json_dumps(schema, JSON_COMPACT);
-
-    expect_ok(tally_source_open_as(&s, spec, text));
-    cr_assert(s.validate_count == 0 && s.test_count == 1);
-    cr_assert_str_eq(s.schema, text);
-    tally_source_close(&s);
-    free(text);
 }
 
 Test(jsonl, names_a_bad_line)

@@ -29,8 +29,7 @@ static tally_status build(void *context, size_t unit, void **workspace,
 }
 
 /* A tenth is held out. */
-static void open_as(fixture *f, size_t count, uint64_t batch, order_ranks ranks,
-                    bool keeps_units)
+static void open_fixture(fixture *f, size_t count, uint64_t batch, order_ranks ranks)
 {
     static const tally_unit units[MAX_UNITS];
 
@@ -47,12 +46,7 @@ static void open_as(fixture *f, size_t count, uint64_t batch, order_ranks ranks,
     expect_ok(tally_sampler_open(&f->sampler, &f->source, 5, f->source.train_count / 10,
                                  batch, ranks.ranks));
     expect_ok(tally_order_open(&f->order, &f->sampler, &f->source, ranks,
-                               (shuffle_options){5, 0.1, true, true, keeps_units}));
-}
-
-static void open_fixture(fixture *f, size_t count, uint64_t batch, order_ranks ranks)
-{
-    open_as(f, count, batch, ranks, false);
+                               (shuffle_options){5, 0.1, true, true}));
 }
 
 static void close_fixture(fixture *f)
@@ -203,37 +197,16 @@ Test(order, every_rank_has_all_classes_in_proportion)
         }
 }
 
-Test(order, dealing_keeps_the_validation_set_and_the_hash)
-{
-    for (size_t units = 1; units <= MAX_UNITS; units *= 20) {
-        fixture dealt, kept;
-
-        open_as(&dealt, units, 8, (order_ranks){.ranks = 1}, false);
-        open_as(&kept, units, 8, (order_ranks){.ranks = 1}, true);
-        const size_t rows = kept.source.train_count;
-        char *held = calloc(2, rows);
-
-        count_held_out(&dealt.sampler, 0, held);
-        count_held_out(&kept.sampler, 0, held + rows);
-        cr_assert(memcmp(held, held + rows, rows) == 0);
-        cr_assert(eq(u64, dealt.order.hash, kept.order.hash));
-        free(held);
-        close_fixture(&dealt);
-        close_fixture(&kept);
-    }
-}
-
-/* Stored runs depend on both orders.  The sums weight each row by its position. */
+/* Stored runs depend on the order.  The sums weight each row by its position. */
 Test(order, the_orders_of_stored_runs_do_not_change)
 {
-    static const uint64_t expected[] = {257902905101, 257837416427, 5427181107660,
-                                        5345858513879};
+    static const uint64_t expected[] = {257902905101, 5427181107660};
 
-    for (size_t i = 0; i < 4; i++) {
+    for (size_t i = 0; i < 2; i++) {
         uint64_t rows[MAX_BATCH], sum = 0;
         fixture f;
 
-        open_as(&f, i / 2 ? MAX_UNITS : 20, 100, (order_ranks){.ranks = 1}, i % 2);
+        open_fixture(&f, i ? MAX_UNITS : 20, 100, (order_ranks){.ranks = 1});
         for (uint64_t step = 0; step < 300; step++)
             for (size_t n = global_batch(&f.sampler, step, rows); n--;)
                 sum += rows[n] * (100 * step + n);

@@ -28,9 +28,9 @@ static int hours_of(const char *text, size_t n, tally_date_order order)
     return is_date ? (int)hours : INVALID;
 }
 
-static uint32_t traits_of(const char *text, bool is_legacy)
+static uint32_t traits_of(const char *text, bool is_numeric)
 {
-    return tally_date_traits(&(tally_cell){text, (uint32_t)strlen(text)}, is_legacy);
+    return tally_date_traits(&(tally_cell){text, (uint32_t)strlen(text)}, is_numeric);
 }
 
 Test(dates, agree_with_gmtime)
@@ -183,7 +183,7 @@ Test(dates, an_ambiguous_order_is_not_guessed)
     cr_expect_eq(tally_date_detect(&p, 2, 1).order, TALLY_MONTH_FIRST);
 }
 
-Test(dates, names_and_short_years_are_read_except_by_the_legacy_syntax)
+Test(dates, names_and_short_years_are_read_except_by_the_numeric_syntax)
 {
     enum { MARCH_1 = 474792, MARCH_17 = MARCH_1 + 16 * 24 }; /* of 2024 */
 

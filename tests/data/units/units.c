@@ -308,10 +308,10 @@ static void write_part(const char *extension, int i, const char *text)
     scratch_write(name, text, strlen(text));
 }
 
-/* A run of 0.7 has the same schema without the key, and a unit for each file. */
+/* The samples are those of a reader that takes all files as one unit. */
 static void expect_grouped(const char *source, const char *pattern, const char *note)
 {
-    tally_source s, resumed, older;
+    tally_source s, resumed, whole;
 
     setenv("TALLY_CACHE", scratch_path(""), 1);
     setenv("TALLY_CACHE_MIN", "20k", 1);
@@ -321,17 +321,10 @@ static void expect_grouped(const char *source, const char *pattern, const char *
     expect_ok(open_data(&resumed, source, pattern, "64", s.schema));
     cr_assert(resumed.hash == s.hash && units_of(&resumed) == units_of(&s));
     cr_assert_str_eq(resumed.schema, s.schema);
-    json_auto_t *schema = json_loads(s.schema, JSON_ALLOW_NUL, NULL);
-
-    cr_assert(json_object_del(schema, "groups_files") == 0);
-    char *text = json_dumps(schema, JSON_COMPACT);
-
-    expect_ok(open_data(&older, source, pattern, "64", text));
-    cr_assert(eq(sz, units_of(&older), PARTS));
-    cr_assert_str_eq(older.schema, text);
-    expect_same(&s, &older);
-    free(text);
-    tally_source_close(&older);
+    unsetenv("TALLY_CACHE_MIN");
+    expect_ok(open_data(&whole, source, pattern, NULL, NULL));
+    expect_same(&s, &whole);
+    tally_source_close(&whole);
     tally_source_close(&resumed);
     tally_source_close(&s);
 }

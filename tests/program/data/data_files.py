@@ -286,16 +286,5 @@ def check_other_errors():
     assert "absent.csv" in done.stderr, done.stderr
 
 
-def check_runs_without_a_list():
-    """Such a run never read this extension, also after a resume has given it a list."""
-    train(folder("early", "0.csv"), TABLE, "--steps", 2, "--output", "old")
-    manifest = json.loads(Path("old/manifest.json").read_text())
-    del manifest["files"], manifest["manifest"]
-    Path("old/manifest.json").write_text(json.dumps({**manifest, "format": "tally run 1"}))
-    write("early/1.csv.gzip", gzip.compress(rows()))
-    for steps in 4, 6:
-        assert "not read: early/1.csv.gzip" in run("train", "--resume", "old", "--steps", steps).stderr
-
-
 for name in sys.argv[1:] or [name[6:] for name in dir() if name.startswith("check_")]:
     globals()["check_" + name]()

@@ -472,7 +472,7 @@ tally_status graph_read_edges(graph_input *in, const char *path)
     TALLY_SCOPED_ROW_READER file = {0};
     __attribute__((cleanup(graph_endpoints_close))) graph_endpoints check = {0};
 
-    TALLY_TRY(tally_example_files_find(&files, (const char *[3]){path}, false));
+    TALLY_TRY(tally_example_files_find(&files, (const char *[3]){path}));
     for (const tally_file_list *l = files.of; l < files.of + 3; l++)
         for (size_t i = 0; i < l->count; i++)
             TALLY_TRY(tally_name_is_of(l->path[i], ".npy")

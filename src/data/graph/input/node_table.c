@@ -363,7 +363,7 @@ tally_status graph_read_nodes(graph_input *in)
         return TALLY_FAIL(
             OPTION,
             "data graph: every rank reads the whole graph from files, so standard input and --shards local are not supported");
-    TALLY_TRY(tally_example_files_find(&files, (const char *[3]){o->file}, false));
+    TALLY_TRY(tally_example_files_find(&files, (const char *[3]){o->file}));
     if (!json_object_get(r.graph, "table")) {
         if (in->source->unlabelled && json_object_get(in->schema, "features"))
             return TALLY_FAIL(

@@ -62,7 +62,7 @@ typedef enum finding { NO_IMAGES, IMAGES, LABELED_IMAGES } finding;
 static tally_status examine(void *context, tally_strbuf *out)
 {
     const tally_unit *f = context;
-    TALLY_SCOPED_SHARD_READER r = {.is_legacy = true}; /* decoding checks the keys */
+    TALLY_SCOPED_SHARD_READER r = {.merges_keys = true}; /* decoding checks the keys */
     const tally_status status = tally_shard_reader_open(&r, f->path, 0, 0);
     bool more = !status;
     uint8_t found = status && r.images ? IMAGES : NO_IMAGES;

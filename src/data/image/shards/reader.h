@@ -10,9 +10,7 @@
 typedef struct tally_shard_reader {
     const char *label_name; /* a column, extension or JSON key; NULL: the usual ones */
     const char *partitions; /* as in tally_row_request */
-    /* is_legacy: samples with one key are merged, and only the first of concatenated archives is
-     * read. */
-    bool is_legacy;
+    bool merges_keys;       /* adjacent members with one key are always one sample */
 
     /* The current sample. */
     char name[512];      /* its key, or "row 7" */

@@ -113,8 +113,7 @@ static tally_status add_units(planner *p, tally_shard_reader *r, const char *pat
 static tally_status make_plan(void *context, tally_strbuf *out)
 {
     planner *p = context;
-    TALLY_SCOPED_SHARD_READER r = {.label_name = p->rules->column,
-                                   .is_legacy = tally_files_are_legacy()};
+    TALLY_SCOPED_SHARD_READER r = {.label_name = p->rules->column};
     TALLY_SCOPED_STRBUF paths = {0};
     shard_plan head = {.left_out = p->files.left_out};
 
@@ -166,8 +165,7 @@ static tally_status list_and_plan(void *context, tally_strbuf *out)
             p->bytes += file.bytes;
         }
     key = XXH3_64bits_withSeed(&p->files.left_out, sizeof p->files.left_out,
-                               key + tally_unit_bytes(p->bytes) +
-                                   tally_files_are_legacy());
+                               key + tally_unit_bytes(p->bytes));
     return tally_group_once("image shards 1", TALLY_PER_HOST, key, make_plan, p, out);
 }
 
@@ -182,18 +180,12 @@ tally_status tally_image_shards_find(tally_strbuf *plan, const char *path,
     return status;
 }
 
-size_t tally_image_shards_count(const tally_strbuf *plan)
-{
-    return plan->n ? ((const shard_plan *)plan->at)->units : 0;
-}
-
 /* ---- decoding ---- */
 
 typedef struct decoding {
     const tally_image_cache *cache;
     const shard_plan *plan;
     const char *label_name;
-    bool is_legacy;
     tally_span *shards; /* for each unit of the store, those of the plan */
 } decoding;
 
@@ -228,7 +220,6 @@ static tally_status build(void *context, size_t unit, void **workspace,
 
     if (!r) return TALLY_FAIL(MEMORY, "no memory to read a shard");
     r->label_name = d->label_name;
-    r->is_legacy = d->is_legacy;
     TALLY_TRY(tally_image_writer_open(&w, d->cache, out));
     for (uint64_t i = 0; i < shards.count; i++) {
         const shard_unit *u = &d->plan->unit[shards.first + i];
@@ -336,8 +327,7 @@ static tally_status make_list(tally_image_list *l, const decoding *d, const char
 }
 
 /* Fills the units of the store and their shards; returns their number. */
-static size_t find_units(const shard_plan *p, bool groups_files, tally_unit *units,
-                         tally_span *shards)
+static size_t find_units(const shard_plan *p, tally_unit *units, tally_span *shards)
 {
     uint64_t total = 0;
     size_t n = 0;
@@ -345,6 +335,7 @@ static size_t find_units(const shard_plan *p, bool groups_files, tally_unit *uni
     for (size_t i = 0; i < p->units; i++)
         total += p->unit[i].bytes;
     const size_t unit_bytes = tally_unit_bytes(total);
+    const bool groups_files = tally_files_are_grouped(p->units);
 
     for (size_t i = 0; i < p->units; i++) {
         const shard_unit *u = &p->unit[i];
@@ -366,8 +357,7 @@ static size_t find_units(const shard_plan *p, bool groups_files, tally_unit *uni
 
 tally_status tally_image_shards_decode(tally_image_cache *c, tally_image_list *l,
                                        const tally_strbuf *plan, const char *path,
-                                       const tally_folder_rules *rules,
-                                       bool groups_files)
+                                       const tally_folder_rules *rules)
 {
     const shard_plan *p = plan->at;
     decoding *d = tally_arena_allocate(&c->arena, 1, sizeof *d);
@@ -375,15 +365,14 @@ tally_status tally_image_shards_decode(tally_image_cache *c, tally_image_list *l
     tally_span *shards = tally_arena_allocate(&c->arena, p->units + 1, sizeof *shards);
 
     TALLY_TRY(tally_arena_check(&c->arena, "a list of shards"));
-    *d = (decoding){c, p, rules->column, tally_files_are_legacy(), shards};
-    const tally_store_input input = {
-        .settings = hash_text(rules->column, !d->is_legacy),
-        .units = units,
-        .count = find_units(p, groups_files, units, shards),
-        .build = build,
-        .close_workspace = close_workspace,
-        .context = d,
-        .file = find_file};
+    *d = (decoding){c, p, rules->column, shards};
+    const tally_store_input input = {.settings = hash_text(rules->column, 1),
+                                     .units = units,
+                                     .count = find_units(p, units, shards),
+                                     .build = build,
+                                     .close_workspace = close_workspace,
+                                     .context = d,
+                                     .file = find_file};
 
     TALLY_TRY(tally_image_cache_open(c, p->images, input));
     return make_list(l, d, path, rules);

@@ -10,14 +10,10 @@
 tally_status tally_image_shards_find(tally_strbuf *plan, const char *path,
                                      const tally_folder_rules *rules);
 
-/* The tar files and ranges of row groups in a plan, which may be empty. */
-size_t tally_image_shards_count(const tally_strbuf *plan);
-
 /* Opens c, whose format and folder are set, and replaces l by an entry for each sample.  The plan
  * and the rules' column must outlive c.  Collective. */
 tally_status tally_image_shards_decode(tally_image_cache *c, tally_image_list *l,
                                        const tally_strbuf *plan, const char *path,
-                                       const tally_folder_rules *rules,
-                                       bool groups_files);
+                                       const tally_folder_rules *rules);
 
 #endif

@@ -84,9 +84,7 @@ tally_status tally_shard_tar_open(tally_shard_reader *r)
 {
     r->tar = new_archive();
     if (!r->tar) return TALLY_FAIL(MEMORY, "no memory to read %s", r->path);
-    if (!r->is_legacy)
-        archive_read_set_format_option(r->tar, "tar", "read_concatenated_archives",
-                                       "1");
+    archive_read_set_format_option(r->tar, "tar", "read_concatenated_archives", "1");
     if (archive_read_open_filename(r->tar, r->path, READ_BYTES) != ARCHIVE_OK)
         return tar_error(r);
     return next_member(r);
@@ -147,7 +145,7 @@ static tally_status read_sample(tally_shard_reader *r, bool *found)
 
         snprintf(key, sizeof key, "%.*s", (int)(extension - 1 - name), name);
         if (r->members && strcmp(key, r->name) != 0) break;
-        if (!r->is_legacy && !add_extension(r, extension)) break;
+        if (!r->merges_keys && !add_extension(r, extension)) break;
         memcpy(r->name, key, sizeof key);
         if (name[tally_image_stem_length(name)]) {
             if (!r->image.n || (is_plain && !has_main_image))

@@ -101,7 +101,7 @@ tally_status tally_dense_table_find(tally_dense_table *t, const tally_source *s)
     TALLY_TRY(hash_options(t, &s->ops->about));
     TALLY_TRY(tally_folder_has_arrays(o->train)
                   ? tally_parts_find(&t->files, paths, TALLY_TABLE_ARRAY_NAMES)
-                  : tally_example_files_find(&t->files, paths, false));
+                  : tally_example_files_find(&t->files, paths));
     for (tally_split i = TALLY_TRAIN; i <= TALLY_TEST; i++)
         TALLY_TRY(stamp_files(t, i));
     return TALLY_OK;

@@ -110,7 +110,7 @@ static void judge(const tally_table_merger *m, tally_merged_column *merged)
                                           merged->evidence.distinct > o->words_most &&
                                           tally_name_is_of_codes(c->name));
     const tally_date_profile *dates = &v->gaps[merged->slot.column].dates;
-    const bool has_new_dates = c->date.order && dates->traits & TALLY_DATE_NOT_LEGACY;
+    const bool has_new_dates = c->date.order && dates->traits & TALLY_DATE_FULL_SYNTAX;
 
     c->is_optional |= has_new_dates || c->date.order == TALLY_SHORT_YEAR_FIRST;
     c->date.is_ambiguous =

@@ -19,10 +19,10 @@ typedef enum tally_declared_type {
 
 /* How a file writes missing values and dates. */
 typedef struct tally_notation {
-    const char *missing;   /* markers besides the defaults, joined by '+'; NULL: none */
-    bool no_defaults;      /* NA, ? and the like are ordinary values */
-    bool exact;            /* cells are literal: only an empty cell is missing */
-    bool has_legacy_dates; /* see features/date_syntax.c */
+    const char *missing; /* markers besides the defaults, joined by '+'; NULL: none */
+    bool no_defaults;    /* NA, ? and the like are ordinary values */
+    bool exact;          /* cells are literal: only an empty cell is missing */
+    bool has_numeric_dates; /* see features/date_syntax.c */
 } tally_notation;
 
 /* The character at c->at[*i], which *i moves past.  A byte that is not UTF-8 is read as

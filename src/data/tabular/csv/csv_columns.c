@@ -233,7 +233,6 @@ tally_status tally_csv_describe(tally_schema *schema, const tally_csv *o,
     TALLY_TRY(read_list(f, o->numbers, IN_NUMBERS, listed));
     TALLY_TRY(read_list(f, o->words, IN_WORDS, listed));
     TALLY_TRY(read_list(f, o->ignore, IN_IGNORE, listed));
-    if (!schema->version && !schema->exact) schema->version = TALLY_SCHEMA_VERSION;
     schema->named = f->name != NULL;
     schema->separator = f->separator;
     while (schema->count < f->columns) {

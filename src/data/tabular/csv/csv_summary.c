@@ -224,7 +224,7 @@ static void add_undated(text *t, const tally_csv_values *v, size_t k,
     const char *example = v->gaps[k].category;
     const uint32_t traits =
         tally_date_traits(&(tally_cell){example, (uint32_t)strlen(example)},
-                          v->file.dialect.notation.has_legacy_dates);
+                          v->file.dialect.notation.has_numeric_dates);
 
     if (v->unclear_dates == TALLY_DATES_AS_PLANNED && !v->gaps[k].has_other_format)
         return;

@@ -26,7 +26,6 @@ typedef struct detector {
     const tally_schema *trained; /* NULL: this is the training file */
     tally_column_names expected;
     size_t needed; /* of these names, by a file without the label */
-    bool has_texts;
     tally_preview preview;
 } detector;
 
@@ -318,8 +317,6 @@ static tally_status find_header(const detector *d)
     if (f->first > 0 && f->first + 1 < d->preview.count)
         profile_columns(d, f->first + 1);
     if (!has && asked == TALLY_HEADER_AUTO) TALLY_TRY(guess_header(d, f->first, &has));
-    if (d->has_texts && asked == TALLY_HEADER_AUTO && named == SIZE_MAX)
-        has &= !tally_prose_has_sentence(&d->preview, f->first);
     if (has) TALLY_TRY(read_header(f, &d->preview, f->first++));
     const size_t below = f->first;
     while (has && asked == TALLY_HEADER_AUTO && f->first + 1 < d->preview.count &&
@@ -390,8 +387,7 @@ static tally_status detect_content(detector *d, tally_stream *s,
     const char separator = separators[q->separator];
 
     TALLY_TRY(tally_preview_extend(s));
-    if (q->content == TALLY_ROWS_TABLE || (d->has_texts && q->is_legacy))
-        return detect(d, s, separator);
+    if (q->content == TALLY_ROWS_TABLE) return detect(d, s, separator);
     TALLY_TRY(q->content == TALLY_ROWS_LIST
                   ? tally_preview_read(&d->preview, s, separator, false)
                   : tally_prose_detect(&d->preview, s, separator, q, &d->f->first));
@@ -401,10 +397,8 @@ static tally_status detect_content(detector *d, tally_stream *s,
 tally_status tally_dialect_detect(tally_dialect *f, tally_stream *s,
                                   const tally_row_request *q)
 {
-    detector d = {f, q->header, q->label, q->trained,
-                  .has_texts = q->content == TALLY_ROWS_TEXTS};
+    detector d = {f, q->header, q->label, q->trained, .preview.quotes = q->quotes};
 
-    if (!q->is_legacy || q->quotes != TALLY_QUOTES_AUTO) d.preview.quotes = q->quotes;
     *f = (tally_dialect){.file = s->name, .notation = q->notation};
     const tally_status status = detect_content(&d, s, q);
 

@@ -179,7 +179,7 @@ static void add_value(tally_profile *p, const tally_cell *c, size_t line,
         p->words += c->at[i] == ' ' || (unsigned char)c->at[i] >= 0xe0 ? 1 : 0.02;
     p->abbreviations |= c->n >= 2 && c->n <= 4 && consists_of(c, 'A', 'Z');
     if (!point && !comma) {
-        tally_date_profile_add(&p->dates, tally_date_traits(c, n->has_legacy_dates));
+        tally_date_profile_add(&p->dates, tally_date_traits(c, n->has_numeric_dates));
         return;
     }
     if (point && comma && (x < with_comma || x > with_comma)) {

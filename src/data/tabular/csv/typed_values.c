@@ -32,7 +32,8 @@ static tally_status print_cell(tally_csv_values *v, const tally_arrow_reader *a,
 
     v->cell.n = 0;
     if (isfinite(x) || (isinf(x) && a->is_column_file))
-        print_real(x, c->type == TALLY_ARROW_FLOAT32 && v->schema->version, &v->cell);
+        print_real(x, c->type == TALLY_ARROW_FLOAT32 && !v->schema->has_text_cells,
+                   &v->cell);
     else
         TALLY_TRY(tally_arrow_print(c, row, &v->cell));
     tally_strbuf_add(&v->cell, zeros, sizeof zeros);
@@ -62,14 +63,14 @@ static tally_status read_cell(tally_csv_values *v, const tally_csv_slot *s,
 
 /* A reader of buffers has no preview, so the first batch shows the order of dates in strings. */
 static void profile_dates(tally_date_profile *p, const tally_arrow_column *c,
-                          size_t rows, bool is_legacy)
+                          size_t rows, bool is_numeric)
 {
     for (size_t i = 0; i < rows && i < TALLY_PREVIEW_RECORDS; i++) {
         if (tally_arrow_is_null(c, i)) continue;
         const tally_passage text = tally_arrow_bytes(c, i);
 
         tally_date_profile_add(
-            p, tally_date_traits(&(tally_cell){text.at, (uint32_t)text.n}, is_legacy));
+            p, tally_date_traits(&(tally_cell){text.at, (uint32_t)text.n}, is_numeric));
     }
 }
 
@@ -84,7 +85,8 @@ tally_status tally_typed_value_read(tally_csv_values *v, const tally_csv_slot *s
     if (s->to->date.order && row == 0 && !p->date_reader.order &&
         !p->dates.readable[TALLY_DAY_FIRST] &&
         !p->dates.readable[TALLY_SHORT_YEAR_FIRST] && tally_arrow_has_bytes(c))
-        profile_dates(&p->dates, c, a->rows, v->file.dialect.notation.has_legacy_dates);
+        profile_dates(&p->dates, c, a->rows,
+                      v->file.dialect.notation.has_numeric_dates);
     if (s->to->kind != TALLY_NUMBER || tally_arrow_has_bytes(c) ||
         tally_arrow_is_null(c, row)) {
         /* The value needs its text. */

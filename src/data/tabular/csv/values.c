@@ -142,7 +142,7 @@ static bool is_padded(const tally_cell *c, bool is_string)
 
 static uint32_t find_likeness(const tally_csv_values *v, const tally_cell *c)
 {
-    const bool is_legacy = v->file.dialect.notation.has_legacy_dates;
+    const bool is_numeric = v->file.dialect.notation.has_numeric_dates;
     size_t letters = 0, capitals = 0;
     const uint32_t likeness = is_padded(c, false) ? LIKE_CODE : 0;
     double x;
@@ -155,7 +155,7 @@ static uint32_t find_likeness(const tally_csv_values *v, const tally_cell *c)
     if (!letters && !capitals &&
         (tally_cell_number(c, '.', &x) || tally_cell_number(c, ',', &x)))
         return likeness | LIKE_NUMBER;
-    return is_legacy && letters > 2 ? 0 : likeness | tally_date_traits(c, is_legacy);
+    return is_numeric && letters > 2 ? 0 : likeness | tally_date_traits(c, is_numeric);
 }
 
 static void count_likeness(tally_csv_gaps *gaps, uint32_t likeness)
@@ -347,10 +347,10 @@ tally_real tally_csv_values_time(tally_csv_values *v, const tally_csv_slot *s,
     tally_date_column *d = &s->to->date;
     double hours;
 
-    if (v->learns && v->schema->version && !d->zone)
+    if (v->learns && !d->zone)
         tally_utc_offsets_merge(&d->offsets,
                                 (tally_utc_offsets){t.has_offset, t.offset, t.offset});
-    if (!tally_date_hours(d, t, &hours) && v->schema->version)
+    if (!tally_date_hours(d, t, &hours) && !v->schema->has_text_cells)
         v->gaps[s->column].unconverted++;
     return tally_frame_encode(v->frame, s->place, hours);
 }
@@ -363,21 +363,19 @@ static void open_date_reader(const tally_csv_values *v, const tally_csv_slot *s,
     const bool is_training = v->unclear_dates == TALLY_DATES_AS_PLANNED;
 
     p->date_reader = (tally_date_reader){s->to->date.order,
-                                         v->file.dialect.notation.has_legacy_dates};
-    tally_date_reader_open(
-        &p->date_reader,
-        is_training && v->schema->version < 3 ? &(tally_date_profile){0} : &p->dates,
-        v->options->date_order, is_training);
+                                         v->file.dialect.notation.has_numeric_dates};
+    tally_date_reader_open(&p->date_reader, &p->dates, v->options->date_order,
+                           is_training);
 }
 
-/* Earlier releases accept any text in a column whose dates they do not read. */
+/* A column that is optional or has spelled-out dates may hold any text. */
 static bool refuses_dates(const tally_csv_values *v, const tally_csv_slot *s,
                           const tally_date_profile *p)
 {
     return v->unclear_dates == TALLY_DATES_REFUSED &&
            2 * p->readable[TALLY_YEAR_FIRST] <= p->readable[TALLY_DAY_FIRST] &&
-           (tally_schema_has_legacy_dates(v->schema) ||
-            !(s->to->is_optional || p->traits & TALLY_DATE_NOT_LEGACY));
+           (v->schema->has_numeric_dates ||
+            !(s->to->is_optional || p->traits & TALLY_DATE_FULL_SYNTAX));
 }
 
 static tally_status refuse_date(const tally_csv_values *v, const tally_csv_slot *s,
@@ -437,7 +435,7 @@ tally_status tally_csv_values_read(tally_csv_values *v, const tally_csv_slot *s,
     const tally_cell *c = &v->file.record.cell[s->cell];
 
     /* A column of floats has -999.0 for the marker -999. */
-    if (v->file.dialect.notation.missing && v->schema->version && c->n > 2 &&
+    if (v->file.dialect.notation.missing && !v->schema->has_text_cells && c->n > 2 &&
         memcmp(c->at + c->n - 2, ".0", 2) == 0 &&
         tally_cell_is_listed(&(tally_cell){c->at, c->n - 2},
                              &v->file.dialect.notation)) {

@@ -36,7 +36,7 @@ typedef struct tally_csv_gaps {
 /* What becomes of the dates of a file if their order or their format is unknown. */
 typedef enum tally_unclear_dates {
     TALLY_DATES_AS_PLANNED, /* in a training file: they have the order of the schema */
-    TALLY_DATES_MISSING, /* with a warning, since a run of an earlier release must resume */
+    TALLY_DATES_MISSING,    /* with a warning */
     TALLY_DATES_REFUSED
 } tally_unclear_dates;
 

@@ -3,7 +3,7 @@
  *     2024-03-31   2024/3/31   31.03.2024   3/31/2024   3/31/24      then, optionally:
  *     T14:05:00.25+02:00   14:05 UTC   2:05 PM                       an abbreviation such as CET is ignored
  *
- * That is the legacy syntax.  The current one adds weekdays, any letter case, and:
+ * That is the numeric syntax.  The full one adds weekdays, any letter case, and:
  *
  *     24/03/31   24-03-31   31.03.24   31-MAR-24   March 31st, 2024   Mar-24   Sun Mar 31 14:05:00 2024
  *
@@ -287,7 +287,7 @@ static fields arrange(field first, int second, field last)
 }
 
 /* 1.2.10 is more often a version, and 24-3-1 a score. */
-static bool take_numeric(scanner *s, fields *f, bool is_legacy)
+static bool take_numeric(scanner *s, fields *f, bool is_numeric)
 {
     skip(s, " ");
     const field first = take_field(s);
@@ -298,14 +298,14 @@ static bool take_numeric(scanner *s, fields *f, bool is_legacy)
     const field last = take_field(s);
 
     *f = arrange(first, second.value, last);
-    if (is_legacy || (mark != '/' && last.digits != 2)) f->first_year = 0;
-    if (is_legacy) f->traits = 0;
+    if (is_numeric || (mark != '/' && last.digits != 2)) f->first_year = 0;
+    if (is_numeric) f->traits = 0;
     if (mark == '/' || last.digits != 2 || first.value > 99) {
         if (f->traits) f->traits |= TALLY_DATE_USUAL_YEAR_LAST;
     } else {
-        f->traits |= TALLY_DATE_NOT_LEGACY;
+        f->traits |= TALLY_DATE_FULL_SYNTAX;
         f->is_unreadable = mark == '.' && first.digits + second.digits != 4;
-        if (is_legacy || (f->is_unreadable && first.value <= MONTHS)) return false;
+        if (is_numeric || (f->is_unreadable && first.value <= MONTHS)) return false;
     }
     return take_time(s, &f->time);
 }
@@ -504,18 +504,18 @@ static bool take_named(scanner *s, char *text, fields *f)
     return true;
 }
 
-static bool find_fields(const tally_cell *c, bool is_legacy, fields *f)
+static bool find_fields(const tally_cell *c, bool is_numeric, fields *f)
 {
     char text[TEXT_MAX];
 
     if (c->n < sizeof "Mar24" - 1) return false;
-    if (take_numeric(&(scanner){c->at, c->at + c->n}, f, is_legacy)) return true;
-    if (is_legacy || c->n >= TEXT_MAX / 2 || !has_any(c, '0', '9')) return false;
+    if (take_numeric(&(scanner){c->at, c->at + c->n}, f, is_numeric)) return true;
+    if (is_numeric || c->n >= TEXT_MAX / 2 || !has_any(c, '0', '9')) return false;
     scanner s = normalize(c, text), again = s;
 
     skip_weekday(&s);
     if (!take_numeric(&s, f, false) && !take_named(&again, text, f)) return false;
-    f->traits |= TALLY_DATE_NOT_LEGACY;
+    f->traits |= TALLY_DATE_FULL_SYNTAX;
     return true;
 }
 
@@ -550,17 +550,17 @@ static bool assemble(const fields *f, tally_date_order order, tally_time *t)
     return days < days_before(year, month + 1);
 }
 
-uint32_t tally_date_scan(const tally_cell *c, bool is_legacy,
+uint32_t tally_date_scan(const tally_cell *c, bool is_numeric,
                          tally_time t[TALLY_DATE_ORDERS])
 {
     uint32_t orders = 0;
     fields f;
 
-    if (find_fields(c, is_legacy, &f))
+    if (find_fields(c, is_numeric, &f))
         for (tally_date_order order = TALLY_YEAR_FIRST; order < TALLY_DATE_ORDERS;
              order++)
             orders |= (uint32_t)assemble(&f, order, &t[order]) << order;
-    if (!orders && is_legacy) return 0;
+    if (!orders && is_numeric) return 0;
     if (!orders && (resembles_date(&(scanner){c->at, c->at + c->n}) ||
                     resembles_iso_date(&(scanner){c->at, c->at + c->n})))
         return TALLY_DATE_LIKE | TALLY_DATE_MAY_BE_CODE;

@@ -136,9 +136,9 @@ void tally_date_reader_open(tally_date_reader *r, const tally_date_profile *p,
     r->has_dates =
         is_training || p->readable[TALLY_DAY_FIRST] || p->readable[TALLY_MONTH_FIRST];
     /* Such values as Mar 31 are then not read at all. */
-    r->is_legacy |= !is_training &&
-                    2 * tally_date_unclear_months(p) > p->readable[TALLY_NO_DATE] &&
-                    ends_with_days(p);
+    r->is_numeric |= !is_training &&
+                     2 * tally_date_unclear_months(p) > p->readable[TALLY_NO_DATE] &&
+                     ends_with_days(p);
     if (year == TALLY_YEAR_IS_FIRST ||
         (year == TALLY_YEAR_IS_UNCLEAR && r->order == TALLY_SHORT_YEAR_FIRST)) {
         r->order = TALLY_SHORT_YEAR_FIRST;
@@ -185,7 +185,7 @@ tally_date_result tally_date_reader_next(tally_date_reader *r, const tally_cell 
                                          tally_time *t, tally_date_profile *read)
 {
     tally_time by[TALLY_DATE_ORDERS];
-    const uint32_t traits = tally_date_scan(c, r->is_legacy, by);
+    const uint32_t traits = tally_date_scan(c, r->is_numeric, by);
     const bool is_day = traits >> TALLY_DAY_FIRST & 1,
                is_month = traits >> TALLY_MONTH_FIRST & 1;
     tally_date_order order = r->is_certain ? r->order : TALLY_YEAR_FIRST;

@@ -54,7 +54,7 @@ enum {
     TALLY_DATE_LIKE =
         1 << TALLY_NO_DATE, /* a date, or almost one, such as 3 maj 2024 or 31-Mar */
     TALLY_DATE_HAS_HOUR = 1 << TALLY_DATE_ORDERS,
-    TALLY_DATE_NOT_LEGACY = 1 << 6, /* the legacy syntax lacks it */
+    TALLY_DATE_FULL_SYNTAX = 1 << 6, /* the numeric syntax lacks it */
     TALLY_DATE_SHORT_YEAR =
         1 << 7, /* its first or its last number is a year of two digits */
     TALLY_DATE_USUAL_YEAR_LAST = 1
@@ -71,16 +71,16 @@ enum {
     TALLY_DATE_MAY_BE_CODE = 1 << 18 /* unread numbers, such as 1.3.24 or 2024-03 */
 };
 
-/* Returns the traits of a cell, and sets t[order] for each valid order.  is_legacy: with the syntax of
- * schemas before version 4. */
-uint32_t tally_date_scan(const tally_cell *c, bool is_legacy,
+/* Returns the traits of a cell, and sets t[order] for each valid order.  is_numeric: only by the numeric
+ * syntax of date_syntax.c. */
+uint32_t tally_date_scan(const tally_cell *c, bool is_numeric,
                          tally_time t[TALLY_DATE_ORDERS]);
 
-static inline uint32_t tally_date_traits(const tally_cell *c, bool is_legacy)
+static inline uint32_t tally_date_traits(const tally_cell *c, bool is_numeric)
 {
     tally_time t[TALLY_DATE_ORDERS];
 
-    return tally_date_scan(c, is_legacy, t);
+    return tally_date_scan(c, is_numeric, t);
 }
 
 /* Unlike "pending", 0000-00-00 or 9999-12-31, which stand for no date. */
@@ -130,7 +130,7 @@ bool tally_date_year_is_guessed(const tally_date_profile *read,
 /* Reads one column of one file, whose first values may not show its order. */
 typedef struct tally_date_reader {
     tally_date_order order; /* if it is not certain, that of training */
-    bool is_legacy, is_certain;
+    bool is_numeric, is_certain;
     bool has_guessed; /* a date with two readings was read in that order */
     bool has_dates;
     int others;     /* changes among the values with digits before the first date */
@@ -145,7 +145,7 @@ typedef enum tally_date_result {
 } tally_date_result;
 
 /* The profile of the first values decides the order, or else the option, or else training.  Set r->order
- * and r->is_legacy first, in a zeroed struct. */
+ * and r->is_numeric first, in a zeroed struct. */
 void tally_date_reader_open(tally_date_reader *r, const tally_date_profile *p,
                             int given, bool is_training);
 
@@ -160,7 +160,7 @@ typedef struct tally_date_column {
     int season, weekday, hour;   /* whether these are features */
     const tally_time_zone *zone; /* of training; NULL: its data names none */
     tally_utc_offsets offsets;   /* of training, if there is no zone */
-    bool is_ambiguous; /* like 24-03-17 or Mar-24, which release 0.9 read as text */
+    bool is_ambiguous;           /* like 24-03-17 or Mar-24, which may also be a code */
 } tally_date_column;
 
 /* *hours <- t on the clock of training.  Returns false if that is uncertain: only one of the two has a

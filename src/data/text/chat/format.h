@@ -62,7 +62,7 @@ bool tally_chat_format_agrees(const tally_chat_format *f, const char *jinja,
 
 /* ---- guess.c ---- */
 
-/* Whether a run without chat settings took the template for a format; f is then that one. */
+/* Whether the template resembles a format; f is then that one. */
 bool tally_chat_format_guess(tally_chat_format *f, const char *jinja);
 
 /* The first comment of a template that tally_chat_format_write_jinja wrote. */

@@ -1,4 +1,4 @@
-/* guess.c — the chat format that a run without chat settings took a template for.
+/* guess.c — the chat format that a template resembles, for a run with "chat_is_guessed".
  *
  * Such a run was trained on the text of that format, and must get the same tokens when it is
  * resumed or asked.  No other run uses this file.
@@ -224,7 +224,7 @@ static bool is_zephyr(tally_chat_format *f, const char *code, const char *jinja)
            has_only(code, pieces, NULL);
 }
 
-/* Mistral's releases differ in spaces, and in which turn holds the system message. */
+/* Mistral's models differ in spaces, and in which turn holds the system message. */
 static bool is_mistral(tally_chat_format *f, const char *code)
 {
     static const char *const pieces[] = {"[INST]", "[/INST]", " ", NULL};

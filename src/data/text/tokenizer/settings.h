@@ -13,7 +13,7 @@
  * them, also after a failure.  Returns TALLY_FILE, TALLY_FORMAT or TALLY_MEMORY. */
 tally_status tally_tokenizer_settings_read(json_t **settings, const char *folder);
 
-/* Reads the settings for runs that recorded no hash of their settings.  Those were trained
+/* Reads the settings for runs with "basic_tokenizer".  Those were trained
  * without added_tokens.json, the defaults of a class, and the side of truncation, among
  * others. */
 tally_status tally_tokenizer_settings_read_basic(json_t **settings, const char *folder);

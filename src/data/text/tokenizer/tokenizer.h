@@ -48,7 +48,7 @@ typedef struct tally_tokenizer {
     bool is_revised; /* its folder no longer has the settings that a run recorded */
 } tally_tokenizer;
 
-/* False for those of older runs, which keep their tokens: tally_tokenizer_settings_read_basic. */
+/* False for those of tally_tokenizer_settings_read_basic. */
 static inline bool tally_settings_are_complete(const json_t *settings)
 {
     return json_is_true(json_object_get(settings, "complete"));
