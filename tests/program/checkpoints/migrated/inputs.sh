@@ -1,0 +1,22 @@
+# shellcheck shell=bash
+# inputs.sh — the data and the base model of the runs in this folder.
+
+# make_inputs COMPAT: writes them to the working directory.
+make_inputs() {
+    local compat=$1
+
+    # An index, a constant, integer codes, an outlier and numbers like dates, which are all plain numbers to the model.
+    awk 'BEGIN { print "id,one,code,x,day,y"
+        for (i = 0; i < 120; i++)
+            print i ",1," (i * 7 % 5) "," (i == 50 ? 9000 : i * 37 % 23 / 4) "," (20240101 + i % 28) "," (i * 7 % 5 > 1) }' >table.csv
+    head -n 13 table.csv >new.csv
+
+    # The template has only the literals of ChatML, but writes no tags around a question.  With added_tokens.json,
+    # no merge includes the letter e.
+    cp -r "$compat/3/data/llama" llama
+    printf '%s' "{% for m in messages %}{% if m.role == 'user' %}{{ m.content }}{% else %}" \
+        "<|im_start|>{{ m.content }}<|im_end|>{% endif %}{% endfor %}" >llama/chat_template.jinja
+    python3 -c 'import json; print(json.dumps({"e": json.load(open("llama/tokenizer.json"))["model"]["vocab"]["e"]}))' \
+        >llama/added_tokens.json
+    cp "$compat"/3/data/chats{,-test}.jsonl .
+}

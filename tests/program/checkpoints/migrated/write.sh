@@ -1,0 +1,22 @@
+#!/usr/bin/env bash
+# write.sh TALLY_0_1 TALLY_0_4 TALLY_1_1: writes this folder's runs with the programs of the commits ff3c4ec and 6cdfcfe7,
+# and their expected outputs with that of 49726ece.
+set -eu
+here=$(realpath "$(dirname "$0")")
+. "$here/inputs.sh"
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+cd "$work"
+make_inputs "$here/../../../compat"
+
+"$1" train --data csv:train=table.csv,test=new.csv,label=y,scale=standard --model softmax --steps 20 --keep 1 --out table
+"$2" train --model llama --adapter lora:rank=1 --data jsonl:train=chats.jsonl,test=chats-test.jsonl --validate 8 --steps 4 \
+    --batch 4 --rate 0.01 --keep 1 --out chat
+cp -r table resumed
+"$3" train --resume resumed --steps 24 # only a resume gives it the schema that tally predict needs
+"$3" predict resumed --data new.csv --probabilities -o table.expected.csv
+"$3" eval table --json >table.expected.json
+"$3" eval chat --json >chat.expected.json
+"$3" generate chat --chat "green cherry" --temperature 0 --tokens 12 >chat.expected.txt
+rm -rf table/lock chat/{lock,best,tensorboard} "${here:?}"/{table,chat}
+cp -r table chat ./*.expected.* "$here"
