@@ -29,6 +29,10 @@ tally_status disks_choose_second(const disks *d, int count, int *second);
 /* Seconds per byte of a copy while all disks send. */
 double disks_byte_seconds(const disks *d);
 
+/* members[i], the site of disk i, <- the disk with its second copy: the k-th of a site chooses the k-th
+ * of the next site, modulo its size.  With one site, each chooses the next disk. */
+tally_status disks_pair_sites(int *members, int count);
+
 /* How many disks the ranks below `ranks` have. */
 int disks_of_first(const disks *d, int ranks);
 

@@ -2,7 +2,6 @@
 
 #include "run/elastic/disks.h"
 
-#include "run/elastic/second_copy.h"
 #include "support/expect.h"
 
 #include <stdlib.h>
@@ -44,22 +43,21 @@ Test(disks, know_the_readers_in_manifests_of_earlier_releases)
     expect_kept((tally_listed){"state-00000.safetensors"}, "01");
 }
 
-static void expect_second(const char *sites, int max_copies, const char *expected)
+static void expect_second(const char *sites, const char *expected)
 {
     int members[4];
 
     for (int i = 0; i < 4; i++)
         members[i] = sites[i] - 'a';
-    cr_assert(second_copy_choose(members, 4, max_copies) == TALLY_OK);
+    cr_assert(disks_pair_sites(members, 4) == TALLY_OK);
     for (int i = 0; i < 4; i++)
         cr_assert(members[i] == expected[i] - '0', "member %d of %s", i, sites);
 }
 
 Test(disks, keep_the_second_copy_at_another_site)
 {
-    expect_second("aaaa", 4, "1230");
-    expect_second("aabb", 4, "2301");
-    expect_second("abab", 4, "1032");
-    expect_second("aaab", 4, "3330");
-    expect_second("aaab", 2, "1230");
+    expect_second("aaaa", "1230");
+    expect_second("aabb", "2301");
+    expect_second("abab", "1032");
+    expect_second("aaab", "3330");
 }
