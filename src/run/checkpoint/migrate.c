@@ -38,13 +38,6 @@ static void migrate_options(migration *m)
     (void)m;
 }
 
-/* ---- options of snapshots ---- */
-
-static void migrate_snapshots(migration *m)
-{
-    (void)m;
-}
-
 /* ---- markers in the manifest ---- */
 
 static void migrate_markers(migration *m)
@@ -172,7 +165,6 @@ static void migrate(migration *m)
     m->options = json_object_get(m->description, "options");
     m->schema = json_object_get(m->description, "schema");
     migrate_options(m);
-    migrate_snapshots(m);
     migrate_markers(m);
     migrate_graph(m);
     migrate_images(m);
