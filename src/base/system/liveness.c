@@ -1,4 +1,4 @@
-/* liveness.c — asks the kernel whether the owner of a file lock is alive.
+/* liveness.c — asks the kernel whether a process, such as the owner of a file lock, is alive.
  *
  * flock succeeds on every host at once under NFS with nolock or local_lock (nfs(5)), Lustre with
  * localflock, and many FUSE file systems.  An NFS client turns it into a byte-range lock (flock(2)),
@@ -41,23 +41,43 @@ static bool read_text(const char *path, char *text, size_t capacity)
 
 uint64_t tally_pid_namespace(void)
 {
-    char boot[64];
+    char boot[64], own[32];
     struct stat info;
 
-    if (!read_text("/proc/sys/kernel/random/boot_id", boot, sizeof boot) ||
+    /* A /proc that was mounted in another PID namespace lists other processes. */
+    if (!read_text("/proc/self/stat", own, sizeof own) ||
+        strtol(own, NULL, 10) != getpid() ||
+        !read_text("/proc/sys/kernel/random/boot_id", boot, sizeof boot) ||
         stat("/proc/self/ns/pid", &info) != 0)
         return 0;
     return XXH3_64bits_withSeed(boot, strlen(boot), info.st_ino);
+}
+
+enum { STAT_BYTES = 1024 };
+
+/* The end of the second field of /proc/PID/stat, a name that may contain anything; or NULL. */
+static const char *read_stat(uint64_t pid, char text[STAT_BYTES])
+{
+    char path[48];
+
+    snprintf(path, sizeof path, "/proc/%" PRIu64 "/stat", pid);
+    return read_text(path, text, STAT_BYTES) ? strrchr(text, ')') : NULL;
+}
+
+bool tally_process_is_stopped(uint64_t pid)
+{
+    char text[STAT_BYTES];
+    const char *at = read_stat(pid, text);
+
+    return at && strncasecmp(at, ") T", 3) == 0;
 }
 
 uint64_t tally_process_start(uint64_t pid)
 {
     enum { NAME_FIELD = 2, START_FIELD = 22 }; /* proc_pid_stat(5) */
 
-    char path[48], text[1024];
-
-    snprintf(path, sizeof path, "/proc/%" PRIu64 "/stat", pid);
-    const char *at = read_text(path, text, sizeof text) ? strrchr(text, ')') : NULL;
+    char text[STAT_BYTES];
+    const char *at = read_stat(pid, text);
 
     if (!at) return kill((pid_t)pid, 0) != 0 && errno == ESRCH ? 0 : UINT64_MAX;
     if (strncmp(at, ") Z", 3) == 0) return 0;
