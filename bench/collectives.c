@@ -239,21 +239,12 @@ static void time_shape(void *t, const butterfly_shape *shape)
     time_rival(t, TALLY_SUM_AUTO, shape);
 }
 
-/* The default of a real cluster avoids congestion.  Here that can only cost time. */
-static tally_network with_real_switch(tally_network net)
-{
-    net.has_perfect_switch = false;
-    return net;
-}
-
 static tally_status sum_on_sim(tally_comm *c, void *context)
 {
     trial *t = context;
     TALLY_SCOPED tally_real *v = tally_allocate(t->values, sizeof *v);
-    const tally_network net = with_real_switch(tally_network_of(c));
     tally_sum s;
 
-    check(tally_network_set(c, &net, NULL));
     check(v ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for %zu values", t->values));
     check(tally_sum_open(&s, c, TALLY_USER, 0, TALLY_SUM_AUTO, t->values));
     check(tally_sum_start(&s, v, t->values));
@@ -277,7 +268,7 @@ static double time_on_sim(trial t)
 /* The default's time divided by the best.  *deviation: the largest of the replay so far. */
 static double compare(trial t, bool all_shapes, double *deviation)
 {
-    const tally_network net = with_real_switch(sim_network_of(&t.options));
+    const tally_network net = sim_network_of(&t.options);
     const size_t bytes = t.values * sizeof(tally_real);
     const butterfly_shape chosen = butterfly_choose(&net, BUTTERFLY_ANY, bytes, 1),
                           one_hop = butterfly_choose(&net, BUTTERFLY_ONE_HOP, bytes, 1),

@@ -28,7 +28,6 @@ typedef struct job_outline {
     bool balances_tokens;              /* for the manifest */
     bool has_dataset_objective;        /* for the manifest */
     bool has_groups_by_host;           /* for the manifest */
-    bool has_overheads;                /* for the manifest */
     const struct batch_shares *shares; /* for the manifest; NULL: none */
     struct json_t *planned_batch;      /* for the manifest; NULL: none */
     size_t served_weights;             /* of the model, which are on row servers */

@@ -131,16 +131,7 @@ holds "abs(rows[0]['bytes_per_host'] / 20050 - 1) < 0.05" predict --data digits 
 # ---- one spelling ----
 seconds() { "$TALLY" train --data digits --model mlp:hidden=8 --steps 3 --quiet --json "$@" | field seconds; }
 short=$(seconds --hosts 3 --ranks-per-host 2 --link "100 Mbit/s,20ms,tcp")
-[[ -n $short && $short == "$(seconds --comm sim:ranks=6,node=2,alpha=20e-3,beta=8e-8,gap=10e-6,congestion=1,overheads=1)" ]] || fail "train --link differs from --comm"
-# A stored simulation keeps the routes that it began with.
-for first in "--comm sim:ranks=3" "--hosts 3"; do
-    rm -rf "$work/stored"
-    # shellcheck disable=SC2086
-    seconds $first --output "$work/stored" >/dev/null 2>&1
-    comm=$("$TALLY" train --resume "$work/stored" --hosts 3 --steps 4 --quiet --json 2>/dev/null | nested options comm)
-    [[ $first == --comm* && $comm == *gap=2e-06* || $first == --hosts* && $comm == *gap=1e-05* ]] ||
-        fail "after $first, a resume has $comm"
-done
+[[ -n $short && $short == "$(seconds --comm sim:ranks=6,node=2,alpha=20e-3,beta=8e-8)" ]] || fail "train --link differs from --comm"
 holds "[(x['ranks'], x['bytes']) for x in rows] == [(2, 8000), (4, 8000)] and rows[0]['median_us'] > 2e4" \
     exchange --hosts 2..4 --link 1gbit,20ms --sizes 8kB --exchange allreduce
 tiny=(train --data digits --model mlp:hidden=8 --steps 1 --threads 1 --link "1gbit,1ms")

@@ -175,8 +175,6 @@ static tally_status train_replica(tally_comm *c, void *context)
     if (!status) status = t->ops->open(&t->run, c, &t->real->source);
     if (!status) {
         run_confine_order(&t->run, t->real);
-        run_internals_of(&t->run)->omits_overheads =
-            run_internals_of(t->real)->omits_overheads;
         status = measure(t);
         workload_count_evaluations(t->result, &t->run, t->real->options);
     }

@@ -98,7 +98,6 @@ tally_status tally_saved_schema_find(tally_saved_schema *m, const tally_run *run
         TALLY_TRY(tally_description_of_published(&description, path, false));
     else
         TALLY_TRY(tally_description_find(&description, path));
-    m->has_overheads = json_is_true(json_object_get(description, OVERHEADS_KEY));
     return description ? extract(m, run, description) : TALLY_OK;
 }
 

@@ -8,8 +8,6 @@
 
 #include <jansson.h>
 
-#define OVERHEADS_KEY "modeled_overheads"
-
 typedef struct tally_saved_schema {
     bool found;             /* there is an earlier run */
     char *schema;           /* owned; as tally_source_open_as takes it; may be NULL */
@@ -19,7 +17,6 @@ typedef struct tally_saved_schema {
     uint64_t order;                /* in block order, the hash of its blocks; else 0 */
     bool is_unchecked;             /* it has UNCHECKED_DATA_KEY */
     bool skips_validation;         /* it has trained on rows that are now held out */
-    bool has_overheads;            /* its simulation charges more than gradients */
     char exchange[PLAN_EXCHANGE_MAX]; /* its --exchange */
     char shards[64];                  /* its --shards */
 } tally_saved_schema;

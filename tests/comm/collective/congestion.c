@@ -24,14 +24,6 @@ static void launch(const char *layout, tally_body body, void *context)
     expect_ok(tally_launch(spec, body, context));
 }
 
-static void assume_real_switch(tally_comm *c)
-{
-    tally_network net = tally_network_of(c);
-
-    net.has_perfect_switch = false;
-    expect_ok(tally_network_set(c, &net, NULL));
-}
-
 static tally_real value_of(int rank, size_t i)
 {
     return (tally_real)(1 << ((size_t)rank * 5 + i) % 11) /
@@ -67,7 +59,6 @@ static tally_status compare_with_direct(tally_comm *c, void *context)
     tally_sum s;
 
     (void)context;
-    assume_real_switch(c);
     cr_assert(butterfly_choose_for(c, BUTTERFLY_ANY, VALUES * sizeof *expected, 1)
                   .is_staggered);
     expect_ok(tally_sum_open(&s, c, TALLY_USER, 0, TALLY_SUM_AUTO, VALUES));
@@ -127,7 +118,6 @@ static tally_status compare_group_with_direct(tally_comm *c, void *context)
     tally_pg *group;
 
     (void)context;
-    assume_real_switch(c);
     cr_assert(butterfly_choose_for(c, BUTTERFLY_ANY, VALUES * sizeof *expected, 1)
                   .is_staggered);
     expect_ok(tally_pg_world_open(&world, c, 60, reject_stall, NULL));
@@ -167,7 +157,6 @@ static void count_crossing(void *context, int to, tally_span about, uint64_t byt
 
 static tally_status count_all_reduce(tally_comm *c, void *context)
 {
-    assume_real_switch(c);
     if (c->rank < ((boundary *)context)->ranks)
         tally_sum_tell(c, TALLY_SUM_AUTO, VALUES, count_crossing, context);
     return TALLY_OK;
@@ -177,7 +166,6 @@ static tally_status count_all_gather(tally_comm *c, void *context)
 {
     shard_transfer t;
 
-    assume_real_switch(c);
     expect_ok(all_gather_open(&t, c, TALLY_TAG(TALLY_USER, 0), VALUES, 1));
     if (c->rank < ((boundary *)context)->ranks)
         all_gather_tell(&t, count_crossing, context);
@@ -243,7 +231,6 @@ static tally_status count_sharded(tally_comm *c, void *context)
 {
     tally_sharded s;
 
-    assume_real_switch(c);
     expect_ok(tally_sharded_open(&s, c, TALLY_USER, 0, 1, 1, VALUES, add_inputs, c));
     tally_sharded_allow_forwarding(&s);
     if (c->rank < ((boundary *)context)->ranks)
@@ -260,7 +247,7 @@ Test(congestion, votes_are_counted_and_returned_among_neighbors)
     expect_copies("ranks=8", count_sharded, 4, 2 + 0.5);
     net.link[TALLY_BETWEEN_NODES] = tally_link_cost_of(25e-6, 8e-10, 0);
     cr_assert(vote_route_choose(&net, sizes).groups > 1);
-    net.has_perfect_switch = true;
+    net.known = false; /* so no congestion is assumed */
     cr_assert(eq(int, vote_route_choose(&net, sizes).groups, 0));
 }
 
@@ -307,7 +294,6 @@ static tally_status start_in_any_order(tally_comm *c, void *context)
     tally_alltoall all;
 
     (void)context;
-    assume_real_switch(c);
     expect_ok(tally_sharded_open(&sum, c, TALLY_USER, 0, sizeof *own, sizeof *own,
                                  VALUES * (c->size == 5 ? 1 + (size_t)c->rank : 1),
                                  add_inputs, c));
@@ -361,7 +347,6 @@ static tally_status wait_for_the_newest(tally_comm *c, void *context)
     const int common = c->size;
 
     (void)context;
-    assume_real_switch(c);
     for (int k = 0; k <= common; k++) {
         v[k] = tally_arena_allocate(&arena, VALUES, sizeof *v[k]);
         for (size_t i = 0; i < VALUES; i++)
@@ -398,7 +383,6 @@ static tally_status move_after_open(tally_comm *c, void *context)
     } first, second;
 
     (void)context;
-    assume_real_switch(c);
     expect_ok(tally_sharded_open(&first.sum, c, TALLY_USER, 0, sizeof *v, sizeof *v,
                                  VALUES, add_inputs, c));
     expect_ok(tally_alltoall_open(&first.all, c, TALLY_USER, 1, length_of(0)));
@@ -427,7 +411,6 @@ static tally_status count_first_messages(tally_comm *c, void *context)
     shard_transfer t[BUCKETS];
 
     (void)context;
-    assume_real_switch(c);
     for (int k = 0; k < BUCKETS; k++) {
         tally_real *v = tally_arena_allocate(&arena, VALUES, 2 * sizeof *v);
 

@@ -3,8 +3,8 @@
 # shellcheck source=tests/program/lib.sh
 . "$(dirname "$0")/../lib.sh"
 
-python3 - "$TALLY" "$(dirname "$0")/../../compat/9/runs/server-lead" "$work" <<'PYTHON' || fail "the commands differ in their times"
-import functools, itertools, json, re, shutil, subprocess, sys, tempfile
+python3 - "$TALLY" <<'PYTHON' || fail "the commands differ in their times"
+import functools, itertools, json, re, subprocess, sys
 
 JOB = "--data digits --hosts 4"
 MLP = "--model mlp:hidden=256x256 --batch-size"
@@ -52,23 +52,18 @@ fast = "--link 25gbit,2us"
 assert seconds(f"{fast} --threads 8") < seconds(f"{fast} --threads 1") / 2
 assert seconds(fast) == seconds(f"{fast} --threads 1") == seconds(f"{fast},rdma") < seconds(f"{fast},tcp") / 1.1
 assert seconds("--link 1gbit,50us,rdma") < seconds("--link 1gbit,50us") / 1.05
-assert seconds(f"{fast} --comm.overheads 0") < seconds(fast) / 2
+measured = f"bench exchange --parameters 100k --batch-size 1 --hosts 4 --strategy vote {fast} --comm.clock flops --json"
+bare, whole = (json.loads(tally(f"{measured} {flag}").stdout)["rows"][0]["step_ms"] for flag in ("--bare", ""))
+assert bare < whole / 2, (bare, whole)
 
 # A given speed is that of the whole rank.
 given = f"{fast} --trainer.flops 1e9"
 assert 0.9 < seconds(f"{given} --threads 8") / seconds(f"{given} --threads 1") < 1
 
-# A resumed run keeps the clock with which it began.  The release that stored this one charged only for gradients.
-stored, work = sys.argv[2:]
-resumed = {}
-for name, clock in ("old", ""), ("old", "--comm.overheads 0"), ("new", ""), ("new", "--comm.overheads 0"):
-    folder = tempfile.mkdtemp(dir=work) + "/run"
-    if name == "old":
-        shutil.copytree(stored, folder)
-    else:
-        train(f"--data digits --model mlp:hidden=16 --strategy async --hosts 4 --steps 20 --output {folder}")
-    runs = [train(f"--resume {folder} --hosts 4 --steps {steps} {clock}") for steps in (40, 60)]
-    resumed.setdefault(name, []).append([(run["seconds"], run["final_model_xxh3"]) for run in runs])
-assert resumed["old"][0] == resumed["old"][1] and resumed["new"][0][1] != resumed["new"][1][1], resumed
+# --comm sim is the same simulation as --hosts.
+for strategy, job in STRATEGIES.items():
+    hosts = train(f"{JOB} --strategy {strategy} {job} --link {LINKS[0]} --threads 1")
+    comm = train(f"--data digits --comm sim:ranks=4 --strategy {strategy} {job} --threads 1")
+    assert all(hosts[key] == comm[key] for key in ("seconds", "final_model_xxh3")), (strategy, hosts, comm)
 PYTHON
 finish

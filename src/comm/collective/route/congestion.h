@@ -14,8 +14,7 @@
 /* Two hosts have one peer each.  On links of high latency, further hops cost more than congestion. */
 static inline bool congestion_applies(const tally_network *net)
 {
-    return net->known && !net->has_perfect_switch && net->nodes > 2 &&
-           tally_network_slowest(net).alpha < 2e-3;
+    return net->known && net->nodes > 2 && tally_network_slowest(net).alpha < 2e-3;
 }
 
 /* The bytes that a host keeps in flight, in so many messages: just enough that the latency and the cost per

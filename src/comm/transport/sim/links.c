@@ -114,8 +114,7 @@ static tally_network tiers_of(const sim *o)
                  {o->alpha, framing * o->beta, fmin(o->gap, o->alpha)},
                  {o->alpha_site, framing * o->beta_site, fmin(o->gap, o->alpha_site)}},
         .protocol = protocol_of(o),
-        .known = true,
-        .has_perfect_switch = !(o->congestion > 0)
+        .known = true
     };
 }
 

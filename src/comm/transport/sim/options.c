@@ -16,7 +16,7 @@ const tally_option sim_options[] = {
     TALLY_OPTION(REAL, sim, beta, "8e-9", "[0, inf)",
                  "inverse bandwidth between nodes, in seconds per byte"),
     TALLY_OPTION(
-        REAL, sim, gap, "2e-6", "[0, inf)",
+        REAL, sim, gap, "10e-6", "[0, inf)",
         "seconds that each message occupies a link between nodes; at most alpha"),
     TALLY_OPTION(REAL, sim, alpha_node, "0.5e-6", "[0, inf)",
                  "latency within a node, in seconds per message"),
@@ -35,17 +35,11 @@ const tally_option sim_options[] = {
                  "the node that has a slow link"),
     TALLY_OPTION(REAL, sim, slow_factor, NULL, "[1, 1e6]",
                  "divides the bandwidth of slow_node"),
-    TALLY_OPTION(
-        REAL, sim, congestion, NULL, "[0, 1]",
-        "1: collectives take the routes by which real ranks avoid congestion, although none is simulated; set by --link and --hosts"),
     TALLY_OPTION(FLAG, sim, rendezvous, "false", NULL,
                  "a send completes only when a receive matches it"),
     TALLY_OPTION(
         CHOICE, sim, clock, "flops", "flops|cpu",
         "what a rank is charged: the modeled time of its work (deterministic), or the CPU time that it uses"),
-    TALLY_OPTION(
-        REAL, sim, overheads, NULL, "[0, 1]",
-        "1: the modeled clock also charges for TCP, compression and updates; set by --link and --hosts"),
     TALLY_OPTION(
         REAL, sim, tcp, NULL, "[0, 1]",
         "1: the links use TCP, 0: RDMA; if not given, the modeled clock assumes RDMA below 10 us"),
@@ -112,11 +106,7 @@ static tally_status check_slow_node(const sim *o)
 
 tally_status sim_check_options(const sim *options)
 {
-    if (options->clock == SIM_CLOCK_CPU && options->overheads <= 0)
-        return TALLY_FAIL(
-            OPTION,
-            "comm sim: clock=cpu measures all work, so it cannot have overheads=0");
     TALLY_TRY(check_slow_node(options));
-    TALLY_TRY(check_gap("", options->gap, 2e-6, options->alpha));
+    TALLY_TRY(check_gap("", options->gap, 10e-6, options->alpha));
     return check_gap("_node", options->gap_node, 0.1e-6, options->alpha_node);
 }

@@ -13,13 +13,14 @@ typedef struct sim {
     bool rendezvous;
     char *speeds;
     int clock;
-    double tcp, tcp_message, tcp_byte, tcp_headers, memory_bandwidth, overheads;
+    double tcp, tcp_message, tcp_byte, tcp_headers, memory_bandwidth;
     double eval_seconds, save_seconds;
     uint64_t seed, fault_rank;
     char *fault;
     double fault_seconds;
     uint64_t slow_node;
-    double slow_factor, congestion;
+    double slow_factor;
+    bool counts_only_flops; /* no option: set by tally bench exchange --bare */
 } sim;
 
 extern const tally_option sim_options[];

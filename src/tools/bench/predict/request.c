@@ -46,7 +46,6 @@ static tally_status read_ranks(bench_request *j)
 static const char *unmodelled_feature(const sim *net)
 {
     if (net->clock == SIM_CLOCK_CPU) return "CPU clock";
-    if (net->overheads <= 0) return "key overheads, but the flag --bare";
     if (net->seed) return "random delays";
     if (net->fault || net->fault_rank || net->fault_seconds > 0) return "faults";
     if (net->eval_seconds > 0 || net->save_seconds > 0)
@@ -95,7 +94,6 @@ static tally_status read_links(bench_request *j)
     j->net.alpha = net.link[TALLY_BETWEEN_NODES].alpha;
     j->net.beta = net.link[TALLY_BETWEEN_NODES].beta;
     j->net.gap = net.link[TALLY_BETWEEN_NODES].gap;
-    j->net.congestion = 1;
     j->protocol = net.protocol;
     return TALLY_OK;
 }

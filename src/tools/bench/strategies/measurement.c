@@ -18,7 +18,6 @@
 #include "run/method.h"
 #include "run/plan/plan.h"
 #include "run/plan/request.h"
-#include "run/rates.h"
 #include "tools/bench/candidate.h"
 #include "tools/bench/html/html.h"
 #include "tools/bench/rounds.h"
@@ -169,6 +168,8 @@ static tally_status on_rank(tally_comm *c, const void *context)
 {
     const job *j = context;
 
+    if (j->strategies.bare && c->ops == &tally_comm_sim)
+        ((sim *)c->options)->counts_only_flops = true;
     TALLY_TRY(tally_network_measure(c));
     const tally_network net = tally_network_of(c);
     bench b = {j, c,
@@ -191,10 +192,6 @@ static tally_status read_values(void *context, const tally_run *given)
     if (cli_network_may_simulate(request) && !j->strategies.bare)
         TALLY_TRY(cli_network_use_cpu_clock(&j->call.network, request));
     TALLY_TRY(plan_resolve(request));
-    if (j->strategies.bare && rates_are_modeled(request->options)) {
-        TALLY_TRY(tally_run_set(request, "comm.overheads", "0"));
-        TALLY_TRY(plan_resolve(request));
-    }
     j->call.comm = request->options->comm;
     return bench_check_steps(request->options);
 }

@@ -5,7 +5,6 @@
 #include "base/declaration.h"
 #include "base/spec/pairs.h"
 #include "comm/transport/mpi/launcher.h"
-#include "run/checkpoint/description.h"
 #include "run/config/precedence.h"
 
 #include <ctype.h>
@@ -15,8 +14,6 @@
 #include <string.h>
 
 enum { DEFAULT_HOSTS = 4 };
-
-static const char default_link[] = "1gbit,50us"; /* alpha and beta of the simulator */
 
 enum { MAX_HOSTS = 1 << 20, MAX_RANKS_PER_HOST = 1024, MAX_SIMULATED_RANKS = 4096 };
 
@@ -119,32 +116,6 @@ static tally_status set_protocol(tally_run *run, const char *text)
     return TALLY_OK;
 }
 
-/* The collectives then choose as on real ranks with this link. */
-static tally_status set_routes(tally_run *run, const char *text)
-{
-    tally_link_cost link;
-
-    TALLY_TRY(tally_link_cost_parse("--link", text, &link));
-    if (!cli_network_gives_key(run, "gap"))
-        TALLY_TRY(set_key(run, "link", "gap", link.gap));
-    return cli_network_gives_key(run, "congestion")
-               ? TALLY_OK
-               : set_key(run, "link", "congestion", 1);
-}
-
-/* Other routes would change the order in which the pushes of a stored simulation arrive. */
-static bool began_without_routes(const char *folder)
-{
-    json_auto_t *description = NULL;
-
-    if (folder && tally_description_find(&description, folder)) tally_error_clear();
-    const char *comm = json_string_value(
-        json_object_get(json_object_get(description, "options"), "comm"));
-
-    return comm && tally_spec_provides(&tally_comm_family, comm, "simulated_ranks") &&
-           !tally_spec_value(NULL, comm, "congestion").at;
-}
-
 static tally_status set_link(tally_run *run, const char *text)
 {
     tally_link_cost link;
@@ -189,14 +160,7 @@ tally_status cli_network_simulate(const cli_network *n, tally_run *run)
     TALLY_TRY(cli_network_ranks_per_host(n, &node));
     if (!cli_network_may_simulate(run)) return check_real_ranks(n);
     TALLY_TRY(select_simulator(run));
-    const bool has_link = n->link || (!cli_network_gives_key(run, "alpha") &&
-                                      !cli_network_gives_key(run, "beta"));
-
     if (n->link) TALLY_TRY(set_link(run, n->link));
-    if (has_link && !began_without_routes(n->resumed))
-        TALLY_TRY(set_routes(run, n->link ? n->link : default_link));
-    if (!cli_network_gives_key(run, "overheads"))
-        TALLY_TRY(set_key(run, "hosts", "overheads", 1));
     if (node) TALLY_TRY(set_key(run, "ranks-per-host", "node", (double)node));
     if ((!hosts.count || n->takes_counts) && cli_network_gives_key(run, "ranks"))
         return TALLY_OK;

@@ -14,7 +14,6 @@ typedef struct cli_network {
     const char *link, *hosts, *ranks_per_host; /* as given, or NULL */
     bool
         takes_counts; /* the command repeats its work for each of several numbers of hosts */
-    const char *resumed; /* the folder of a run that may continue, or NULL */
 } cli_network;
 
 #define CLI_LINK_FLAGS(network)                                                        \

@@ -140,8 +140,7 @@ static bool is_derived(const report_run *a, const report_run *b, const char *nam
     if (strcmp(name, "link") == 0 &&
         (report_given_ranks(a) == 1) != (report_given_ranks(b) == 1))
         return true;
-    if (strcmp(name, "comm.gap") == 0 || strcmp(name, "comm.congestion") == 0 ||
-        strncmp(name, "comm.tcp", 8) == 0)
+    if (strcmp(name, "comm.gap") == 0 || strncmp(name, "comm.tcp", 8) == 0)
         return differs(a, b, "link");
     if (strncmp(name, "comm.", 5) == 0 ||
         tally_config_field_is_of(name, "link ranks-per-host"))

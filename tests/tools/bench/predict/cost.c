@@ -72,7 +72,6 @@ static tally_network cluster(int ranks, int node)
         .nodes = ranks / node,
         .sites = 1,
         .known = true,
-        .has_perfect_switch = true,
         .link = {{lines[NEAR_ALPHA], lines[NEAR_BETA], lines[NEAR_GAP]},
                  {lines[ALPHA], lines[BETA], lines[GAP]}}
     };
