@@ -25,9 +25,6 @@ typedef struct job_outline {
     const char *commands;              /* for the manifest; NULL: none */
     const struct run_files *files;     /* of the source; NULL: unknown */
     const struct auto_choice *choice;  /* for the manifest; NULL: none */
-    bool balances_tokens;              /* for the manifest */
-    bool has_dataset_objective;        /* for the manifest */
-    bool has_groups_by_host;           /* for the manifest */
     const struct batch_shares *shares; /* for the manifest; NULL: none */
     struct json_t *planned_batch;      /* for the manifest; NULL: none */
     size_t served_weights;             /* of the model, which are on row servers */

@@ -2,7 +2,6 @@
 
 #include "tally/dist_optimizer.h"
 
-#include "run/checkpoint/checked_json.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/example.h"
 #include "run/usage.h"
@@ -214,23 +213,6 @@ Test(placement, groups_count_by_the_batches_of_their_ranks)
 
     cr_assert(distance(groups.last, all.last) < 1e-4, "%g",
               distance(groups.last, all.last));
-}
-
-/* Release 0.9 formed groups by rank numbers, as the block placement does. */
-Test(placement, a_run_of_an_earlier_release_keeps_its_groups)
-{
-    const trial block = run_on(hosts, (trial){BLOCK, GROUPS, "block"});
-    json_auto_t *manifest = json_load_file("block" MIDDLE "/manifest.json", 0, NULL);
-
-    cr_assert(json_object_del(json_object_get(manifest, "run"), "groups_by_host") == 0);
-    json_object_del(manifest, "manifest");
-    expect_ok(tally_checked_json_write(manifest, "block" MIDDLE));
-    const trial resumed =
-        run_on(hosts, (trial){ROUND_ROBIN, GROUPS, "a", "block" MIDDLE});
-    json_auto_t *description = json_load_file("a/manifest.json", 0, NULL);
-
-    cr_assert(distance(resumed.last, block.last) < 1e-4);
-    cr_assert(description && !json_object_get(description, "groups_by_host"));
 }
 
 /* ---- a program with its own loop ---- */

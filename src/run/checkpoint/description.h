@@ -59,9 +59,4 @@ uint64_t tally_description_count(const json_t *description, const char *option);
  * unknown. */
 uint64_t tally_description_run(const json_t *description);
 
-/* *is_on <- whether the description on rank 0 has that key as true; it stays if there is none, or if
- * folder is NULL.  Collective. */
-tally_status tally_description_recall_flag(const char *folder, tally_comm *c,
-                                           const char *key, bool *is_on);
-
 #endif

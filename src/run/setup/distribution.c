@@ -13,7 +13,6 @@
 #include "parallel/exchange/levels.h"
 #include "parallel/partition/shards.h"
 #include "run/balance/balance.h"
-#include "run/checkpoint/description.h"
 #include "run/internals.h"
 #include "run/rows/exchange.h"
 #include "run/rows/sharded_table.h"
@@ -94,7 +93,7 @@ static tally_status open_shards(tally_run *run)
 }
 
 /* Neighboring ranks form a group that steps synchronously.  Ranks with the same index in
- * their groups average across them.  A resumed run keeps the order with which it began. */
+ * their groups average across them. */
 static tally_status open_groups(const tally_run *run, tally_comm **group,
                                 tally_comm **across)
 {
@@ -102,11 +101,6 @@ static tally_status open_groups(const tally_run *run, tally_comm **group,
     tally_comm *c = run_replicas_of(run, run->comm);
 
     if (!groups) return TALLY_OK;
-    bool follows_hosts = true;
-
-    TALLY_TRY(tally_description_recall_flag(run->resume, run->comm, GROUPS_BY_HOST_KEY,
-                                            &follows_hosts));
-    if (!follows_hosts) run->learner->rank_order = NULL;
     const int each = c->size / (int)groups,
               position = tally_nodes_position(run->learner->rank_order, c->rank);
 

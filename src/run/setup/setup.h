@@ -58,8 +58,6 @@ tally_status run_optimizer_spec(const tally_run *run, char spec[TALLY_SPEC_MOST]
 tally_status run_open_communication(tally_run *run);
 void run_close_communication(tally_run *run);
 
-#define GROUPS_BY_HOST_KEY "groups_by_host"
-
 /* Chooses the learner's rank_order, before the trainer opens.  Local. */
 tally_status run_order_ranks(tally_run *run);
 

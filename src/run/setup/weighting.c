@@ -5,10 +5,10 @@
 #include "comm/collective/records/fold.h"
 #include "data/sequences.h"
 #include "data/shards.h"
-#include "run/checkpoint/description.h"
 #include "run/config/precedence.h"
 #include "run/internals.h"
 #include "run/training/subset.h"
+#include "train/balance/token_balance.h"
 
 enum { MAX_COUNTED_EXAMPLES = 1 << 16, MAX_COUNTED_PER_RANK = 1 << 12 };
 
@@ -66,10 +66,10 @@ tally_status run_choose_weighting(tally_run *run)
     batch_weighting *w = &run_internals_of(run)->weighting;
 
     if (!run->f->source || run->like) return TALLY_OK;
+    run->learner->balances_tokens =
+        run->options->recipe != RECIPE_FIXED && token_balance_suits(&run->source);
     w->is_of_dataset =
         run->options->recipe != RECIPE_FIXED || tally_sampler_order(&run->sampler);
-    TALLY_TRY(tally_description_recall_flag(run->resume, run->comm,
-                                            DATASET_OBJECTIVE_KEY, &w->is_of_dataset));
     if (tally_sequences_of(run->f->source)) TALLY_TRY(count_tokens(run, w));
     if (tally_sampler_is_partitioned(&run->sampler)) choose_for_shards(run, w);
     return TALLY_OK;
