@@ -124,7 +124,6 @@ static tally_status read_plan(arguments *a)
         TALLY_TRY(read_record(a));
     } else {
         plan->together = 1;
-        plan->derives_precision = plan->chooses_recipe = true;
         TALLY_TRY(read_count("together", a->together, 1 << 20, &plan->together));
         TALLY_TRY(read_ranges(a));
         if (!plan->trials) plan->trials = 32;

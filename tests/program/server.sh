@@ -52,11 +52,6 @@ fi
 got=$(ranks 3 train --resume "$work/run" --steps 0 $patient ${MPIEXEC:+--comm mpi} --quiet --json | hash)
 [ "$got" = "$lockstep" ] || fail "resumed with bsp: $got, whole $lockstep"
 
-# A run of a release without in_flight continues with one batch for each worker.
-cp -r "$golden/../compat/1/runs/async" "$work/stored"
-"$TALLY" train --resume "$work/stored" --steps 70 --comm sim:ranks=3,alpha=0.02 --quiet --json >"$work/out"
-[ "$(field staleness_max <"$work/out")" = 1 ] || fail "a stored run: $(cat "$work/out")"
-
 # What arrived under mpirun in some order is gone through again on simulated ranks.
 for how in async "async --codec sign --trainer.in_flight 3" "easgd:every=3" "downpour:push=2,pull=4" "ssp:bound=1 --codec qsgd" backup \
     "lookahead --optimizer adamw --lr 0.003" "local_sgd:every=3 --codec qsgd:norm=inf"; do

@@ -5,12 +5,8 @@
  * Values are text, as a user would type them, so that reading is tally_run_set and a
  * number loses no digit. */
 
-#include "base/spec/pairs.h"
 #include "base/text.h"
 #include "run/config/precedence.h"
-
-#include <stdio.h>
-#include <string.h>
 
 tally_status tally_config_print(const tally_config *c, char *text, size_t most)
 {
@@ -63,35 +59,6 @@ tally_status tally_config_take(tally_run *run, const json_t *options,
     return TALLY_OK;
 }
 
-/* Keys that earlier releases did not store, with the value that they worked by. */
-static const struct added_key {
-    const char *option, *member, *key, *value;
-    const char
-        *since; /* for a key that is stored only if it is set: its first release */
-} added_keys[] = {
-    {"trainer", "server",   "in_flight", "1"  },
-    { "trainer", "server", "max_lead",         "0", "0.9"},
-    { "exchange", "gather",    "table",     "whole", "0.8"},
-};
-
-static tally_status take_added_key(tally_run *run, const json_t *description,
-                                   const struct added_key *added)
-{
-    const json_t *options = json_object_get(description, "options");
-    const char *spec = json_string_value(json_object_get(options, added->option)),
-               *version = json_string_value(json_object_get(description, "version"));
-    const size_t length = strlen(added->member);
-    char text[64];
-
-    if (!spec || strncmp(spec, added->member, length) != 0 || spec[length] != ':')
-        return TALLY_OK;
-    if (tally_spec_has_key(spec, added->key) ||
-        (added->since && version && strverscmp(version, added->since) >= 0))
-        return TALLY_OK;
-    snprintf(text, sizeof text, "%s.%s", added->option, added->key);
-    return tally_run_set(run, text, added->value);
-}
-
 tally_status tally_config_read(tally_run *run, const char *path,
                                const json_t *description,
                                bool (*wants)(const char *name))
@@ -100,9 +67,6 @@ tally_status tally_config_read(tally_run *run, const char *path,
     tally_status status = tally_config_from(run, TALLY_FROM_MANIFEST, NULL);
 
     if (!status) status = tally_config_take(run, options, wants);
-    for (size_t i = 0; i < sizeof added_keys / sizeof *added_keys && !status; i++)
-        if (!wants || wants(added_keys[i].option))
-            status = take_added_key(run, description, &added_keys[i]);
     if (!status) status = tally_config_from(run, TALLY_FROM_COMMAND, NULL);
     if (status == TALLY_OPTION) status = TALLY_FORMAT; /* nobody typed it */
     if (!status) return TALLY_OK;

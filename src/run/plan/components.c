@@ -205,18 +205,6 @@ static bool has_trainer_defaults(const settings *s)
     return !norm || !(strtod(norm, NULL) > 0);
 }
 
-/* Releases up to 0.7 had no recipe for graphs, and no key `groups`.  A resume stores that key, but
- * not the others, which the recipe always sets. */
-static bool predates_graph_recipe(const plan_job *j)
-{
-    static const char *const keys[] = {"groups", "nu", "rho", "mu", "first", NULL};
-    const char *stored = tally_settings_stored(j->settings, "trainer");
-
-    for (const char *const *key = keys; stored && *key; key++)
-        if (!tally_spec_has_key(stored, *key)) return plan_has(j, "graph_nodes");
-    return false;
-}
-
 /* Why pdADMM keeps the trainer's defaults; NULL if it has its recipe. */
 static const char *why_admm_is_fixed(const plan_job *j)
 {
@@ -225,7 +213,6 @@ static const char *why_admm_is_fixed(const plan_job *j)
     if (has_trainer_defaults(s))
         return "--trainer is given instead of --strategy pdadmm";
     if (s->resolved->recipe == RECIPE_DERIVED) return NULL;
-    if (predates_graph_recipe(j)) return "the run was stored with them";
     const bool accepts_near =
         s->resolved->recipe == RECIPE_AUTO && s->request.has_full_plan;
 
@@ -253,10 +240,7 @@ static void choose_for_admm(plan_job *j)
 {
     const char *reason = why_admm_is_fixed(j);
 
-    if (!reason && predates_graph_recipe(j))
-        admm_choose_class_keys(&j->recipe);
-    else if (!reason)
-        admm_choose_keys(&j->recipe);
+    if (!reason) admm_choose_keys(&j->recipe);
     if (j->settings->resolved->recipe == RECIPE_AUTO)
         j->settings->mode.why_fixed = reason;
 }

@@ -9,23 +9,6 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Releases up to 0.7 stored no flags.  These are the keys that their plans derived, and the table
- * does not grow.  They kept those of the first column even if a flag had given them. */
-static const struct earlier_keys {
-    const char *option, *always_kept, *derived;
-} earlier_keys[] = {
-    {"rule",        "beta beta1 beta2 epsilon decay l2 output_ratio adamw_ratio", ""                                 },
-    {"schedule",    "hold",                                                       ""                                 },
-    {"mix",         "every residual last",                                        ""                                 },
-    {"outer",       "beta",                                                       ""                                 },
-    {"codec",       "k",                                                          ""                                 },
-    {"exchange",    "back decay",                                                 ""                                 },
-    {"model",       "",                                                           "sparse hidden head"               },
-    {"trainer",     "",                                                           "computes servers first input_norm"},
-    {"consistency", "",                                                           "every momentum pushes"            },
-    {"clip",        "",                                                           "scope"                            },
-};
-
 static bool has_given(const json_t *flags, const char *option,
                       const tally_about *member, const tally_option *key)
 {
@@ -34,25 +17,6 @@ static bool has_given(const json_t *flags, const char *option,
     snprintf(name, sizeof name, "%s.%s", option, key->name);
     return json_object_get(flags, name) ||
            tally_spec_value(member, tally_json_text_at(flags, option), key->name).at;
-}
-
-/* The lines of a model are the contents of its file. */
-static bool keeps_key(const settings *s, const json_t *flags, const char *option,
-                      const tally_about *member, const tally_option *key)
-{
-    const char *mode = tally_settings_stored(s, "recipe");
-
-    if (flags && !has_given(flags, option, member, key))
-        return strcmp(key->name, "lines") != 0;
-    if (!mode || strcmp(mode, "fixed") == 0) return false;
-    for (size_t i = 0; i < sizeof earlier_keys / sizeof *earlier_keys; i++) {
-        const struct earlier_keys *e = &earlier_keys[i];
-
-        if (strcmp(e->option, option) == 0)
-            return tally_config_field_is_of(key->name, e->always_kept) ||
-                   (!flags && tally_config_field_is_of(key->name, e->derived));
-    }
-    return false;
 }
 
 /* The member of a spec; NULL if it joins several members, or names none. */
@@ -64,18 +28,7 @@ static const tally_about *single_member(const tally_family *family, const char *
     return spec ? NULL : tally_spec_member(family, one);
 }
 
-/* The value that tally_config_read gave to a key that the stored trainer did not have yet, or NULL. */
-static const char *added_trainer_key(const settings *s, const char *option,
-                                     const tally_option *key)
-{
-    char name[2 * TALLY_LABEL_MOST];
-
-    if (strcmp(option, "trainer") != 0) return NULL;
-    snprintf(name, sizeof name, "trainer.%s", key->name);
-    return tally_settings_stored(s, name);
-}
-
-/* The keys of --data follow from its files. */
+/* The keys of --data follow from its files, and the lines of a model are the contents of its file. */
 tally_status stored_keys_keep(settings *s, setting *x, const json_t *flags)
 {
     const tally_family *family = tally_settings_family(x->name);
@@ -91,14 +44,12 @@ tally_status stored_keys_keep(settings *s, setting *x, const json_t *flags)
     bool fits = tally_text_append(spec, sizeof spec, &used, "%s", member->name);
 
     for (const tally_option *key = member->options; key && key->name; key++) {
-        const char *added = added_trainer_key(s, x->name, key);
-        const tally_substring value = added ? (tally_substring){added, strlen(added)}
-                                            : tally_spec_value(NULL, stored, key->name);
+        const tally_substring value = tally_spec_value(NULL, stored, key->name);
 
         if (!value.at || tally_spec_value(member, x->value, key->name).at ||
-            !(added || keeps_key(s, flags, x->name, member, key)))
+            has_given(flags, x->name, member, key) || strcmp(key->name, "lines") == 0)
             continue;
-        const int bracket = !added && value.at[-1] == '(';
+        const int bracket = value.at[-1] == '(';
 
         fits &= tally_text_append(spec, sizeof spec, &used, "%c%s=%.*s", separator,
                                   key->name, (int)value.length + 2 * bracket,

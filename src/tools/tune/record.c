@@ -69,12 +69,11 @@ static json_t *describe(const tune_plan *plan, const tally_search *s, uint64_t v
 
     for (size_t d = 0; d < plan->range_count; d++)
         json_array_append_new(vary, json_string(plan->ranges[d].text));
-    return json_pack(
-        "{s:s s:o s:o s:s s:I s:I s:I s:b s:b s:o}", "format", format, "settings",
-        tune_settings_json(&plan->asked), "vary", vary, "search", plan->search,
-        "together", (json_int_t)plan->together, "validate", (json_int_t)validate,
-        "count", (json_int_t)plan->trials, "derives_precision", plan->derives_precision,
-        "chooses_recipe", plan->chooses_recipe, "trials", describe_trials(plan, s));
+    return json_pack("{s:s s:o s:o s:s s:I s:I s:I s:o}", "format", format, "settings",
+                     tune_settings_json(&plan->asked), "vary", vary, "search",
+                     plan->search, "together", (json_int_t)plan->together, "validate",
+                     (json_int_t)validate, "count", (json_int_t)plan->trials, "trials",
+                     describe_trials(plan, s));
 }
 
 tally_status tune_record_write(const tune_plan *plan, const tally_search *s,
@@ -132,9 +131,6 @@ static tally_status take(tune_plan *plan, const json_t *record)
     if (!plan->search) plan->search = search;
     if (!plan->trials) plan->trials = count_of(record, "count");
     plan->together = count_of(record, "together");
-    plan->chooses_recipe = json_is_true(json_object_get(record, "chooses_recipe"));
-    plan->derives_precision =
-        json_is_true(json_object_get(record, "derives_precision"));
     if (!plan->search || !plan->trials || !plan->together || !plan->range_count)
         return TALLY_FAIL(FORMAT, "a required field is missing");
     return tune_settings_read(&plan->asked, json_object_get(record, "settings"));

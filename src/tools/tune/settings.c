@@ -30,17 +30,15 @@ tally_status tune_settings_take(tally_run *run, const tune_plan *plan, const dou
     request_kind *kind = &((settings *)run->config)->request;
 
     *kind = (request_kind){.has_full_plan = true,
-                           .derives_precision = plan->derives_precision,
+                           .derives_precision = true,
                            .isolates_rate = kind->isolates_rate,
                            .complete_specs = kind->complete_specs};
     for (size_t d = 0; at && d < plan->range_count; d++) {
         tally_range_print(&plan->ranges[d], at[d], text);
         TALLY_TRY(tally_run_set(run, plan->ranges[d].name, text));
     }
-    const char *recipe = plan->chooses_recipe ? plan->recipe : "manual";
-
-    if (recipe && !kind->isolates_rate && request_gives_optimizer_or_rate(run))
-        TALLY_TRY(tally_run_set(run, "recipe", recipe));
+    if (plan->recipe && !kind->isolates_rate && request_gives_optimizer_or_rate(run))
+        TALLY_TRY(tally_run_set(run, "recipe", plan->recipe));
     if (!validate) return TALLY_OK;
     snprintf(text, sizeof text, "%llu", (unsigned long long)validate);
     return tally_run_set(run, "validate", text);

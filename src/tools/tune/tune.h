@@ -30,10 +30,6 @@ typedef struct tune_plan {
     uint64_t together;    /* ranks per trial */
     const char *out;      /* the folder; NULL: nothing is saved */
     const json_t *record; /* of a resumed search; NULL: a new one */
-    /* Each trial derives its precision, except in the searches of earlier releases. */
-    bool derives_precision;
-    /* False in earlier releases, whose searches have --recipe manual with an optimizer or a rate. */
-    bool chooses_recipe;
     /* The recipe of all trials, once tune_group_prepare has chosen it; or NULL. */
     const char *recipe;
     bool quiet;

@@ -23,27 +23,4 @@ for scale in 1 0.001 1000; do
     within 0.05 "$(field test_accuracy <$scale.json)" 1 || fail "the accuracy at scale $scale: $(<$scale.json)"
     within 0.05 "$(field test_loss <$scale.json)" "$(field test_loss <1.json)" || fail "the loss at scale $scale: $(<$scale.json)"
 done
-
-# resumes_as_stored KEYS FLAG...: with these flags, release 0.7 stored a trainer with those keys, and no flags.
-resumes_as_stored() {
-    local job=(--data "graph:file=1.npz,validate=40,test=80" --model gamlp:hidden=8 --threads 1 --quiet --json "${@:2}")
-
-    rm -rf run
-    "$TALLY" train "${job[@]}" --trainer "admm:method=pdadmm,variant=spec,$1" --steps 2 --output run >first || fail "$1"
-    python3 - <<'PYTHON'
-import json, pathlib
-path = pathlib.Path("run/manifest.json")
-manifest = json.loads(path.read_text().replace(",groups=0", ""))
-del manifest["flags"], manifest["manifest"]
-path.write_text(json.dumps({**manifest, "format": "tally run 1"}))
-PYTHON
-    for steps in 4 6; do
-        "$TALLY" train "${job[@]}" --steps $steps --resume run >later || fail "resuming ${*:2}"
-        [[ $(nested options trainer <later) == "$(nested options trainer <first)" ]] || fail "${*:2}: $(nested options trainer <later)"
-    done
-}
-
-resumes_as_stored input_norm=2 --trainer admm:input_norm=2
-resumes_as_stored nu=0.01,rho=0.042,mu=0.01,grow=none,iterations=9,first=0.3,init=mirrored,input_norm=1.5,precondition=true,refresh=10 \
-    --trainer admm:iterations=9 --recipe derived
 finish

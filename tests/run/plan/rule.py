@@ -159,10 +159,6 @@ class Rule(unittest.TestCase):
             self.assertGreaterEqual(float(again["options"]["rate"]), 0.1)
             self.assertEqual(again["options"]["rule"].split(":")[0], optimizer)
             self.assertEqual(again["validate_loss"], best["validate_loss"])
-        record = json.loads(Path("adamw/tune.json").read_text(encoding="utf-8"))
-        del record["chooses_recipe"]  # as release 0.6 wrote it
-        Path("adamw/tune.json").write_text(json.dumps(record), encoding="utf-8")
-        self.assertIn("--recipe manual", tally("tune --resume adamw")["command"])
 
     def test_predict_has_the_batch_of_train(self):
         for flags, more in ("", "--ranks 2,8"), ("--lr 0.1", "--ranks 8 --compute 1"), ("--pipeline 2", "--ranks 2,8 --compute 1"):

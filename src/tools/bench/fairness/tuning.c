@@ -158,8 +158,6 @@ tally_status bench_row_tune(bench_row *row, const bench_fairness *f, tally_comm 
     t.plan = (tune_plan){.search = "gaussian",
                          .trials = f->trials,
                          .together = (uint64_t)c->size,
-                         .derives_precision = true,
-                         .chooses_recipe = true,
                          .quiet = true,
                          .covers_grid = true,
                          .train = train_trial,

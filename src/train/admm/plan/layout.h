@@ -31,7 +31,4 @@ admm_alternatives admm_find_alternatives(const admm_layout_job *job);
 /* recipe.c: raises the penalty of a very wide first layer.  Local. */
 void admm_adapt_to_graph(recipe *r, double features);
 
-/* recipe.c: chooses the keys for classes whatever the data, as release 0.7 did for a graph.  Local. */
-void admm_choose_class_keys(recipe *r);
-
 #endif

@@ -65,13 +65,6 @@ void admm_choose_keys(recipe *r)
             r->choose(r, keys[i].name, value_of(r, &keys[i]), "the recipe of pdADMM");
 }
 
-void admm_choose_class_keys(recipe *r)
-{
-    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
-        if (keys[i].for_classes)
-            r->choose(r, keys[i].name, keys[i].for_classes, "as stored");
-}
-
 /* p moves only by whole levels, so the grid should end where the activations do.  Their size follows the
  * random start of layer 1, which is nearly zero on graphs. */
 void admm_choose_grid(recipe *r)
