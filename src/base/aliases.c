@@ -25,6 +25,7 @@ static const char use_admm[] = "layer-parallel ADMM is --strategy pdadmm";
 static const char use_lr[] = "set the learning rate with --lr";
 static const char use_betas[] = "use beta1=0.9,beta2=0.999";
 static const char use_local_sgd[] = "local SGD is --mix outer:every=10";
+const char tally_alias_deleted[] = "it was deleted, so remove it";
 
 /* clang-format off */
 static const tally_alias aliases[] = {
@@ -197,6 +198,16 @@ static const tally_alias aliases[] = {
     {TALLY_ALIAS_KEY, false, "transformer", "context_length", "block"},
     {TALLY_ALIAS_KEY, false, "transformer", "block_size",     "block"},
     {TALLY_ALIAS_KEY, false, "transformer", "d_model",        "width"},
+
+    /* Deleted options.  The migration drops these keys from stored runs. */
+    {TALLY_ALIAS_FLAG, false, NULL,        "omit_node",  .advice = tally_alias_deleted},
+    {TALLY_ALIAS_KEY, false, "sim",        "overheads",  .advice = tally_alias_deleted, .accepted = "1"},
+    {TALLY_ALIAS_KEY, false, "sim",        "congestion", .advice = tally_alias_deleted},
+    {TALLY_ALIAS_KEY, false, "label_flip", "rows",       .advice = tally_alias_deleted},
+    {TALLY_ALIAS_KEY, false, "straggler",  "rows",       .advice = tally_alias_deleted},
+    {TALLY_ALIAS_KEY, false, "admm",       "uneven",     .advice = tally_alias_deleted},
+    {TALLY_ALIAS_KEY, false, "server",     "spread",     .advice = tally_alias_deleted},
+    {TALLY_ALIAS_KEY, false, "gather",     "table",      .advice = tally_alias_deleted},
 };
 
 /* clang-format on */

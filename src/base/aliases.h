@@ -1,6 +1,6 @@
 /* aliases.h — the standard names of options, families and members.
  *
- * Tables, run folders and JSON hold the name that a thing was first released with, such
+ * Tables, run folders and JSON hold the name that a thing was first given, such
  * as "rule".  Users type either that or an alias, such as "optimizer"; help and messages
  * show the preferred one.  A real name always wins over an alias, so a program may
  * register a member whose name is one.  In names, '-' equals '_'. */
@@ -25,7 +25,12 @@ typedef struct tally_alias {
     const char *owner, *alias;
     const char *name;   /* what it stands for; NULL: nothing, and there is advice */
     const char *advice; /* the end of an error message */
+    const char
+        *accepted; /* NULL, or a value of a deleted key that gets only a warning */
 } tally_alias;
+
+/* The advice for a deleted option. */
+extern const char tally_alias_deleted[];
 
 /* The entry of this kind and owner that follows `after` (NULL: the first), or NULL. */
 const tally_alias *tally_alias_next(tally_alias_kind kind, const char *owner,

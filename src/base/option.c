@@ -11,6 +11,7 @@
 #include "base/text.h"
 
 #include <math.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -222,6 +223,27 @@ tally_status tally_option_set(const char *who, const tally_option *option,
     return set(who, &as_typed, options, value);
 }
 
+/* A spec is parsed many times, so the warning is printed once. */
+static bool accepts_deleted(const tally_about *about, const char *name,
+                            const char *value)
+{
+    static atomic_flag has_warned = ATOMIC_FLAG_INIT;
+
+    for (const tally_alias *a = NULL;
+         (a = tally_alias_next(TALLY_ALIAS_KEY, about->name, a));) {
+        if (!a->accepted || strcmp(a->alias, name) != 0 ||
+            strcmp(a->accepted, value) != 0)
+            continue;
+        if (!atomic_flag_test_and_set(&has_warned))
+            fprintf(
+                stderr,
+                "warning: %s:%s=%s always applies; the option was deleted, so remove it\n",
+                about->name, name, value);
+        return true;
+    }
+    return false;
+}
+
 tally_status tally_options_set(const char *who, const tally_about *about, void *options,
                                const char *name, const char *value)
 {
@@ -229,6 +251,7 @@ tally_status tally_options_set(const char *who, const tally_about *about, void *
     const char *nearest = NULL;
 
     if (option) return tally_option_set(who, option, name, options, value);
+    if (accepts_deleted(about, name, value)) return TALLY_OK;
     const char *advice = tally_alias_advice(TALLY_ALIAS_KEY, about->name, name);
     if (advice) return TALLY_FAIL(OPTION, "%s has no option %s; %s", who, name, advice);
     for (const tally_option *o = about->options; o && o->name; o++)

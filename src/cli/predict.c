@@ -7,6 +7,7 @@
 
 #include "tally/collective.h"
 
+#include "base/aliases.h"
 #include "base/allocation.h"
 #include "base/scalar.h"
 #include "base/system/clock.h"
@@ -35,7 +36,7 @@ typedef struct job {
     predict_option *options; /* the same */
     size_t option_count;
     const char *run, *data, *out, *format, *read, *like, *model, *edges;
-    bool help, all_classes, omits_node, quiet;
+    bool help, all_classes, quiet;
     cli_failure *failure;
     tally_status parsed; /* the status of the arguments */
 } job;
@@ -58,11 +59,14 @@ static tally_status add_path(void *context, const char *argument)
 {
     job *j = context;
 
-    if (argument[0] == '-' && argument[1])
-        return TALLY_FAIL(OPTION,
-                          "tally predict has no option %s; tally predict --help lists "
-                          "them",
-                          argument);
+    if (argument[0] == '-' && argument[1]) {
+        const char *advice = tally_alias_advice(TALLY_ALIAS_FLAG, NULL,
+                                                argument + strspn(argument, "-"));
+
+        return TALLY_FAIL(
+            OPTION, "tally predict has no option %s; %s", argument,
+            advice == tally_alias_deleted ? advice : "tally predict --help lists them");
+    }
     if (j->run)
         j->files[j->count++] = argument;
     else
@@ -124,8 +128,6 @@ static tally_status parse_arguments(job *j, int count, char *const *arguments)
          "delimited text, or a JSON object per line (jsonl for FILE.jsonl, otherwise csv)"          },
         {"probabilities", NULL,       &j->all_classes, NULL,
          "write the probabilities of all classes"                                                   },
-        {"omit-node",     NULL,       &j->omits_node,  NULL,
-         "with --data graph:..., do not append the column node"                                     },
         {"read",          &j->read,   NULL,            "OPTIONS",
          "options of FILE's data source as a list: header=false,point=comma"                        },
         {"like",          &j->like,   NULL,            "RUN",
@@ -396,9 +398,6 @@ static tally_status open_predictor(const job *j, predictor *k)
 {
     TALLY_TRY(open_input(j, k));
     TALLY_TRY(location_check_file(j->out, k->model->description));
-    if (j->omits_node && !k->input.last_column)
-        return TALLY_FAIL(OPTION,
-                          "tally predict: --omit-node needs --data graph:file=...");
     TALLY_TRY(load_model(k));
     k->writer = (predict_writer){
         .path = j->out,
@@ -406,7 +405,7 @@ static tally_status open_predictor(const job *j, predictor *k)
         .all_classes = j->all_classes && k->input.schema.target.kind == TALLY_CATEGORY,
         .schema = &k->input.schema,
         .text_columns = k->input.text_columns,
-        .last_column = j->omits_node ? NULL : k->input.last_column,
+        .last_column = k->input.last_column,
         .form = k->input.form};
     return predict_writer_open(&k->writer);
 }

@@ -226,8 +226,8 @@ class Graphs(unittest.TestCase):
     def test_output_of_predict(self) -> None:
         weights(f"{TABLES} --output written")
         words, columns = "written --data graph:file=nodes.csv,edges=edges.csv", ["row", "predicted_kind", "probability"]
-        self.assertTrue(predict(f"{words} --omit-node").equals(predict(words)[columns]))
-        self.assertEqual(list(json.loads(output(f"predict {words} --omit-node --format jsonl").split()[0])), columns)
+        self.assertEqual(list(predict(words)), [*columns, "node"])
+        self.assertEqual(list(json.loads(output(f"predict {words} --format jsonl").split()[0])), [*columns, "node"])
         for name in "nodes.csv", "./edges.csv":
             refused = run(f"predict written -o {name}")
             self.assertEqual((refused.returncode, "is a file of the graph" in refused.stderr), (2, True))

@@ -135,7 +135,7 @@ static void check_stages(const char *settings)
 
 Test(placement, pdadmm_has_the_bytes_and_bits_of_blocks)
 {
-    check_stages(PDADMM "trainer.groups=3 trainer.uneven=true");
+    check_stages(PDADMM "trainer.groups=3");
 }
 
 Test(placement, layerwise_has_the_bytes_and_bits_of_blocks)

@@ -23,12 +23,6 @@ typedef struct attack_ranks {
             "the Byzantine ranks, such as 3x4, 0-7x12 or all"                          \
     }
 
-/* For an attack that changes no gradient, with `double rows`.  Runs of release 1.0 lack it. */
-#define TALLY_ATTACK_ROWS(type)                                                        \
-    TALLY_OPTION(                                                                      \
-        REAL, type, rows, NULL, "[0, 1]",                                              \
-        "1: a step on sparse input updates only the used rows, as without the attack; default: 1 in a new run")
-
 /* While paused, the source of tally_attack_source has the true labels.  Local. */
 void tally_attack_pause_labels(tally_attack *a, bool paused);
 

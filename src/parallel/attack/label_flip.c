@@ -9,11 +9,9 @@
 
 typedef struct label_flip {
     attack_ranks ranks;
-    double rows;
 } label_flip;
 
-static const tally_option options[] = {TALLY_LIARS(label_flip),
-                                       TALLY_ATTACK_ROWS(label_flip), TALLY_END};
+static const tally_option options[] = {TALLY_LIARS(label_flip), TALLY_END};
 
 const tally_attack_ops tally_attack_label_flip = {
     .about = {.name = "label_flip",

@@ -17,7 +17,7 @@
 
 typedef struct straggler {
     attack_ranks ranks;
-    double seconds, factor, chance, from, until, period, rows;
+    double seconds, factor, chance, from, until, period;
     /* No options: a tally_attack has no place for state that checkpoints omit. */
     bool has_started;
     double start; /* of the first gradient */
@@ -37,7 +37,6 @@ static const tally_option options[] = {
                  "seconds after the first step at which they end; default: never"),
     TALLY_OPTION(REAL, straggler, period, NULL, "(0, inf)",
                  "seconds after which that window repeats; default: never"),
-    TALLY_ATTACK_ROWS(straggler),
     TALLY_END,
 };
 

@@ -79,9 +79,6 @@ static const tally_option options[] = {
                  "aggregating"),
     TALLY_OPTION(COUNT, gather, warmup, "0", NULL, "initial steps without compression"),
     TALLY_OPTION(
-        TEXT, gather, table, NULL, NULL,
-        "what is sent of a table for sparse input: rows, or whole; default: rows"),
-    TALLY_OPTION(
         REAL, gather, levels, NULL, "[1, 2]",
         "1: compress the vector of each rank; 2: the sum of each host; default: 2 for the mean"),
     TALLY_END,
@@ -200,7 +197,7 @@ static const char declaration[] = EXCHANGE_LEVELS_DECLARATION
     "if levels=2 back=coded rejects groups: the ranks of a group need the same state; use --exchange.levels 1\n"
     "provides optional_state optional_replies\n"
     "if back=coded provides coded_replies\n"
-    "if !memory=dgc bucket=1 !table=whole provides row_exchange\n"
+    "if !memory=dgc bucket=1 provides row_exchange\n"
     "if memory=none provides no_feedback\n"
     "if memory=dgc provides momentum_correction\n"
     "if memory=auto|error|dgc uses decay\n"

@@ -14,7 +14,6 @@ typedef struct gather {
     int form, back, memory;
     double beta, decay, levels;
     uint64_t bucket, warmup;
-    char *table;
 } gather;
 
 enum { SHARDED, ALL, SUM, AUTO_FORM, OWNER };

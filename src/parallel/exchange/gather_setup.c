@@ -282,9 +282,6 @@ static tally_status check_options(const tally_exchange *x)
     const gather *g = x->options;
     const gather_state *o = x->inner;
 
-    if (g->table && strcmp(g->table, "rows") != 0 && strcmp(g->table, "whole") != 0)
-        return TALLY_FAIL(OPTION, "exchange gather: table=%s, expected rows or whole",
-                          g->table);
     if (g->levels > 1 && g->levels < 2)
         return TALLY_FAIL(OPTION, "exchange gather: levels=%g, expected 1 or 2",
                           g->levels);

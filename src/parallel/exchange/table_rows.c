@@ -21,7 +21,7 @@ bool tally_exchange_suits_rows(const char *spec)
     return suits;
 }
 
-/* The state is then that of table=whole, so a checkpoint suits both. */
+/* The state is then that of an exchange of the whole table, so a checkpoint suits both. */
 tally_status tally_exchange_keep_table_state(tally_exchange *x,
                                              const tally_layout *model)
 {

@@ -175,11 +175,6 @@ static void print_admm_alternatives(FILE *to, const tally_run *run)
     const admm_layout_job job = admm_job_of(run);
     const admm_alternatives other = admm_find_alternatives(&job);
 
-    if (other.needs_uneven_groups)
-        fprintf(
-            to,
-            "%d ranks form no equal groups; --trainer.uneven true divides the layers\n",
-            job.ranks);
     if (could_quantize(run) && !has_lost_quantization(run))
         fprintf(
             to,

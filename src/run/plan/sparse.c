@@ -91,8 +91,6 @@ void sparse_choose_model(plan_job *j)
             r->choose(r, "model.hidden", hidden,
                       "widths by the number of features and rows");
     }
-    if (j->facts->model.table_width > 0 && plan_is_new(j->settings))
-        r->choose(r, "attack.rows", "1", "the attack changes no gradient");
     if (sparse_applies(j)) j->kind = RECIPE_TABLE;
 }
 

@@ -4,7 +4,6 @@
 
 #include "base/declaration.h"
 #include "base/option.h"
-#include "base/spec/pairs.h"
 #include "optim/clip/clip.h"
 #include "optim/optimizer/signum.h"
 #include "optim/rows/row_update.h"
@@ -16,14 +15,13 @@
 
 #include <math.h>
 
-/* An attack on gradients or messages needs the whole vector.  The others have the key `rows`. */
-static bool attack_needs_dense_step(const char *spec, bool has_tokens)
+/* An attack on gradients or messages needs the whole vector. */
+static bool attack_needs_dense_step(const char *spec)
 {
-    const tally_about *attack = tally_spec_member(&tally_attack_family, spec);
+    const tally_attack_ops *attack =
+        (const void *)tally_spec_member(&tally_attack_family, spec);
 
-    if (!attack) return false;
-    return has_tokens ? !tally_options_find(attack, "rows")
-                      : !tally_substring_is(tally_spec_value(NULL, spec, "rows"), "1");
+    return attack && (attack->lie || attack->tamper || attack->insight != TALLY_OWN);
 }
 
 /* The first options of the table give every row a gradient, or exchange something else.  The others only need a
@@ -49,7 +47,7 @@ static const char *find_dense_option(const tally_config *o, bool has_tokens)
 
     if (!tally_spec_provides(&tally_trainer_family, o->trainer, "synchronous"))
         return "this training method";
-    if (attack_needs_dense_step(o->attack, has_tokens)) return "this --attack";
+    if (attack_needs_dense_step(o->attack)) return "this --attack";
     for (size_t i = 0; i < count; i++)
         if (!tally_config_is_default(options[i].name, options[i].value))
             return options[i].phrase;

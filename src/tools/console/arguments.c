@@ -223,7 +223,7 @@ static void find_owners(const char *command, const char *name, char *text,
         {"tally bench net", "sizes rounds table all-pairs factor csv"},
         {"tally report", "plots format tensorboard"},
         {"tally eval", "checkpoint like split"},
-        {"tally predict", "edges format probabilities omit-node read like"},
+        {"tally predict", "edges format probabilities read like"},
         {"tally export", "format dtype names"},
         {"tally generate", "prompt chat system template template-arguments tools tokens temperature "
                            "top-k top-p kv-cache quantize"},

@@ -96,9 +96,6 @@ static const tally_option options[] = {
         REAL, admm_options, nap_flops, NULL, "(0, inf)",
         "sleep so that a rank computes at this speed in FLOP/s, to emulate compute time"),
     TALLY_OPTION(
-        FLAG, admm_options, uneven, "false", NULL,
-        "pdadmm: if equal groups of ranks cannot divide the layers, let their sizes differ by one; not with a fixed grid"),
-    TALLY_OPTION(
         COUNT, admm_options, groups, "0", "[0, 1024]",
         "pdadmm: at most so many groups of ranks divide the layers, and a group's ranks the samples; 0: no limit"),
     TALLY_END,
@@ -297,7 +294,7 @@ static const char declaration[] =
     "if quantize=p|pq|q|change uses bits\n"
     "if quantize=p|pq|q uses levels low high\n"
     "if method=pdadmm|dladmm|mdlam uses rho\n"
-    "if method=pdadmm uses groups uneven\n"
+    "if method=pdadmm uses groups\n"
     "if method=mdlam uses eps eps_least\n"
     "rejects sequences: ADMM needs samples of one size\n"
     "rejects own_objective: ADMM solves for the layers of --model\n"

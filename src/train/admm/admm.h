@@ -51,7 +51,7 @@ typedef struct admm_options {
     double low, high;
     double eps, eps_least;
     uint64_t refresh, every, groups;
-    bool check, precondition, uneven;
+    bool check, precondition;
     double flops, nap_flops;
 } admm_options;
 
@@ -238,7 +238,7 @@ static inline bool admm_is_first(const admm *a, const admm_layer *l)
 const admm_method *admm_method_of(const admm_options *o);
 
 /* The most equal groups of ranks that the layers and o->groups allow; a group has a block of layers.
- * If that is one group, o->uneven allows groups of unequal sizes. */
+ * If that is one group, the groups have unequal sizes instead, except with a fixed grid. */
 int admm_count_groups(const admm_options *o, int ranks, size_t layers);
 
 /* The positions of a group's ranks, among so many.  The first groups may have one more than the others. */

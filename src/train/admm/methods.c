@@ -17,8 +17,7 @@ int admm_count_groups(const admm_options *o, int ranks, size_t layers)
     const int max = (int)tally_min(tally_min((size_t)ranks, layers),
                                    o->groups ? o->groups : layers);
     /* The codes of a fixed grid cannot be divided by rows. */
-    const bool may_be_uneven =
-        o->uneven && (o->quantize == ADMM_NONE || o->quantize == ADMM_CHANGE);
+    const bool may_be_uneven = o->quantize == ADMM_NONE || o->quantize == ADMM_CHANGE;
     int groups = max;
 
     while (ranks % groups)

@@ -23,10 +23,11 @@ for optimizer in adam signum; do
 done
 
 # SGD changes no row without a gradient, so its clipped steps on rows equal those on the whole table.
+# A penalty, even of 0, needs the whole table.
 for clip in norm:max=0.1 norm:max=0.1,scope=local; do
     job=(--model mlp:hidden=8 --optimizer sgd --lr 1 --clip "$clip" --steps 20 --comm sim:ranks=2 --quiet)
     by_rows=$(train "${job[@]}" 2>/dev/null | field test_loss)
-    whole=$(train "${job[@]}" --exchange gather:table=whole 2>/dev/null | field test_loss)
+    whole=$(train "${job[@]}" --penalty l2:strength=0 2>/dev/null | field test_loss)
     within 0.00001 "$by_rows" "$whole" || fail "$clip: rows end at $by_rows, the whole table at $whole"
 done
 
@@ -57,7 +58,6 @@ done <<'END'
 --augment mixup
 --precision fp16
 --comm sim:ranks=2 --strategy diloco
---comm sim:ranks=2 --compression topk --exchange.table whole
 --comm sim:ranks=2 --compression topk --exchange.memory dgc
 --comm sim:ranks=2 --pipeline 2 --model.sparse true
 --comm sim:ranks=2 --strategy layerwise

@@ -19,6 +19,7 @@ DATA = "--data libsvm:train=rows.svm,test=rows.svm --validate 0 --precision floa
 MODEL = "--model mlp:sparse=true,hidden=16x4"
 FIXED = f"{DATA} {MODEL} --optimizer adam:epsilon=1e-4 --lr 0.01 --global-batch-size 60 --epochs 2"
 # SGD changes no row without a gradient, so its steps on rows equal those on the whole table.
+WHOLE_TABLE = "--penalty l2:strength=0"  # a penalty needs the gradient of every row
 SGD = f"{DATA} {MODEL} --optimizer sgd --lr 0.5 --global-batch-size 60 --epochs 2"
 # Each feature is in one row, so a batch touches a known number of them.
 DISJOINT = DATA.replace("rows.svm", "disjoint.svm")
@@ -105,14 +106,14 @@ class Rows(unittest.TestCase):
     def test_clipping_equals_that_of_the_whole_table(self):
         for clip in "norm:max=0.01", "norm:max=0.01,scope=local", "norm:max=0.001,order=inf", "value:max=0.001,scope=local":
             flags = f"{SGD} --clip {clip} --comm sim:ranks=3,rendezvous=true"
-            whole = train(f"{flags} --exchange gather:table=whole"), saved()
+            whole = train(f"{flags} {WHOLE_TABLE}"), saved()
             for method in "", "--trainer row_server:round=1":
                 self.assert_as_alone(train(f"{flags} {method}"), whole, 1e-6)
 
     def test_compressed_rows_equal_the_compressed_table(self):
         for ranks, exchange in (1, "back=full"), (2, "back=full"), (3, "back=coded"), (3, "form=all,warmup=5"):
             flags = f"{SGD} --compression fp16 --comm sim:ranks={ranks} --exchange gather:{exchange}"
-            whole = train(f"{flags},table=whole"), saved()
+            whole = train(f"{flags} {WHOLE_TABLE}"), saved()
             self.assert_as_alone(train(flags), whole, 3e-4)
 
     def test_the_row_server_has_the_error_feedback_of_all_reduce(self):
@@ -248,7 +249,7 @@ class Rows(unittest.TestCase):
                              (f"{FIXED} --optimizer sgd --lr 1e30 --trainer row_server", "not finite"),
                              (f"{FIXED} --optimizer sgd --lr 1e30 --trainer row_server --compression sign --clip 1e30", "not finite"),
                              (f"{FIXED} --optimizer sgd --lr 1e30 --compression qsgd", "finite"),
-                             (f"{FIXED} --compression bf16 --exchange.table some", "rows or whole"),
+                             (f"{FIXED} --compression bf16 --exchange.table whole", "remove it"),
                              (f"{FIXED} --optimizer sgd --lr 1e30", "not finite")):
             done = attempt(f"{flags} --comm sim:ranks=3")
             self.assertGreater(done.returncode, 0)

@@ -22,7 +22,7 @@ holds "r['test_accuracy'] > 0.87"
 on 4 --strategy pdadmm --steps 1 --trainer.groups 1
 has log "4 ranks divide only the samples, not quantized"
 on 3 --strategy pdadmm --steps 1 --recipe fixed
-has log "--trainer.uneven true divides the layers"
+has log "2 groups of 1 or 2 ranks"
 on 2,node=0 --strategy pdadmm --steps 1
 has log "2 layers on 2 ranks, not quantized"
 has log "add --trainer.quantize change --trainer.bits 2"

@@ -118,11 +118,11 @@ class Methods(unittest.TestCase):
             self.assertEqual(steady["final_weights_xxh3"], late["final_weights_xxh3"], job)
             self.assertGreater(late["seconds"], 2 * steady["seconds"], job)
 
-    def test_an_attack_without_the_key_rows_keeps_the_dense_step(self):
+    def test_only_an_attack_on_gradients_needs_the_dense_step(self):
         write_sparse_rows()
-        job = "--data rows.svm --hosts 2 --steps 2 --attack straggler:ranks=1"
-        self.assertNotIn("each step processes the weights of all", train(job)["said"])
-        self.assertIn("each step processes the weights of all", train(f"{job},rows=0")["said"])
+        for attack, is_dense in ("straggler", False), ("label_flip", False), ("sign_flip", True):
+            said = train(f"--data rows.svm --hosts 2 --steps 2 --attack {attack}:ranks=1")["said"]
+            self.assertEqual("each step processes the weights of all" in said, is_dense, attack)
 
     def test_an_attack_reaches_the_sum_of_a_host_and_the_last_round(self):
         for method in "vote", "diloco", "sparseloco":

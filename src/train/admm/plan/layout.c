@@ -96,9 +96,6 @@ void admm_choose_layout(recipe *r, const admm_layout_job *job)
     admm_shape shapes[ADMM_LAYERS_MOST];
     admm_options o = *(const admm_options *)job->keys;
 
-    r->choose(r, "trainer.uneven", "true",
-              "the layers are divided on any number of ranks");
-    o.uneven |= r->is_open(r, "trainer.uneven");
     if (o.check) return;
     if (job->ranks == 1 && !job->is_reproducible) return;
     const size_t layers = read_sizes(job, shapes);
@@ -129,12 +126,7 @@ admm_alternatives admm_find_alternatives(const admm_layout_job *job)
     const size_t layers = job->ranks > 1 ? read_sizes(job, shapes) : 0;
     admm_alternatives found = {0};
 
-    if (layers < 2) return found;
-    if (admm_count_groups(&o, job->ranks, layers) == 1) {
-        o.uneven = true;
-        found.needs_uneven_groups = admm_count_groups(&o, job->ranks, layers) > 1;
-        return found;
-    }
+    if (layers < 2 || admm_count_groups(&o, job->ranks, layers) == 1) return found;
     const double seconds = iteration_seconds(job, o, shapes, layers);
 
     found.can_quantize = o.quantize == ADMM_NONE && !o.check;

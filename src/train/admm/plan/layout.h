@@ -16,14 +16,13 @@ typedef struct admm_layout_job {
     bool is_reproducible; /* the default of an elastic run */
 } admm_layout_job;
 
-/* Chooses trainer.groups, trainer.uneven, trainer.quantize and trainer.bits.  Local. */
+/* Chooses trainer.groups, trainer.quantize and trainer.bits.  Local. */
 void admm_choose_layout(recipe *r, const admm_layout_job *job);
 
 /* What other keys would change for a planned run. */
 typedef struct admm_alternatives {
-    double sample_speedup;    /* predicted for groups=1; 0 if the run has one group */
-    bool can_quantize;        /* it sends floats between layers */
-    bool needs_uneven_groups; /* to divide the layers */
+    double sample_speedup; /* predicted for groups=1; 0 if the run has one group */
+    bool can_quantize;     /* it sends floats between layers */
 } admm_alternatives;
 
 admm_alternatives admm_find_alternatives(const admm_layout_job *job);
