@@ -2,18 +2,12 @@
  *
  * A group has about 256 files that are consecutive by name, or fewer large ones.  The hash of a
  * name decides where it ends (content-defined chunking), and its key hashes names, sizes and
- * times, so a new image invalidates only a group or two.  Groups are cut into units.
- *
- * Pixels that release 0.6 has cached are copied instead of decoded.  It has a file per group:
- *
- *     KEY.pictures: pixels of each file | their stats | error messages | trailer */
+ * times, so a new image invalidates only a group or two.  Groups are cut into units. */
 
 #include "data/image/folder/decoding.h"
 
 #include "base/scalar.h"
 
-#include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 #include <xxhash.h>
@@ -26,69 +20,11 @@ enum {
     UNITS_WANTED = 128
 };
 
-typedef struct unit_files {
-    tally_span files, group;
-    uint64_t key; /* of the group */
-} unit_files;
-
 typedef struct decoding {
     const tally_image_cache *cache;
     const tally_image_list *list;
-    const unit_files *unit;
+    const tally_span *unit; /* the files of each */
 } decoding;
-
-/* ---- the cache of release 0.6 ---- */
-
-typedef struct old_trailer {
-    char magic[16];
-    uint64_t key, count, text, checksum;
-} old_trailer;
-
-static tally_status read_old_file(const char *folder, uint64_t key, char **bytes,
-                                  size_t *n)
-{
-    const char *cache = getenv("XDG_CACHE_HOME"), *home = getenv("HOME");
-    char usual[TALLY_PATH_MOST], path[TALLY_PATH_MOST];
-
-    TALLY_TRY(cache && *cache == '/'
-                  ? tally_path(usual, "%s/tally/pictures", cache)
-                  : tally_path(usual, "%s/.cache/tally/pictures", home ? home : ""));
-    TALLY_TRY(
-        tally_path(path, "%s/%016" PRIx64 ".pictures", folder ? folder : usual, key));
-    return tally_file_read(path, 256 << 20, bytes, n);
-}
-
-static tally_status copy_old_pixels(const tally_image_cache *c, const unit_files *u,
-                                    tally_image_writer *w, bool *found)
-{
-    const size_t each = tally_image_bytes(&c->format),
-                 stats = (u->group.count * each + 7) / 8 * 8;
-    const size_t text = stats + u->group.count * sizeof(tally_image_stats);
-    TALLY_SCOPED char *file = NULL;
-    old_trailer end;
-    size_t n = 0;
-
-    *found =
-        !read_old_file(c->folder, u->key, &file, &n) && file && n >= text + sizeof end;
-    tally_error_clear();
-    if (!*found) return TALLY_OK;
-    memcpy(&end, file + n - sizeof end, sizeof end);
-    *found = end.key == u->key && end.count == u->group.count &&
-             end.checksum == XXH3_64bits(file, n - sizeof end);
-    for (size_t i = 0; *found && i < u->files.count; i++) {
-        const size_t k = u->files.first - u->group.first + i;
-        tally_image_stats image;
-
-        memcpy(&image, file + stats + k * sizeof image, sizeof image);
-        memcpy(tally_image_writer_pixels(w), file + k * each, each);
-        TALLY_TRY(tally_image_writer_add(
-            w, image,
-            image.state == TALLY_IMAGE_DAMAGED ? file + text + image.text : NULL));
-    }
-    return TALLY_OK;
-}
-
-/* ---- units ---- */
 
 static tally_status decode_file(const tally_image_list *l, size_t i,
                                 tally_image_writer *w)
@@ -113,22 +49,20 @@ static tally_status build(void *context, size_t unit, void **workspace,
                           tally_unit_writer *out)
 {
     const decoding *d = context;
-    const unit_files *u = &d->unit[unit];
+    const tally_span files = d->unit[unit];
     TALLY_SCOPED_IMAGE_WRITER w = {0};
-    bool found;
 
     (void)workspace;
     TALLY_TRY(tally_image_writer_open(&w, d->cache, out));
-    TALLY_TRY(copy_old_pixels(d->cache, u, &w, &found));
-    for (size_t i = 0; i < u->files.count && !found; i++)
-        TALLY_TRY(decode_file(d->list, u->files.first + i, &w));
+    for (size_t i = 0; i < files.count; i++)
+        TALLY_TRY(decode_file(d->list, files.first + i, &w));
     return tally_image_writer_finish(&w);
 }
 
 static bool find_file(void *context, size_t unit, size_t i, char *path)
 {
     const decoding *d = context;
-    const tally_span files = d->unit[unit].files;
+    const tally_span files = d->unit[unit];
 
     return i < files.count &&
            !tally_path(path, "%s/%s", d->list->root,
@@ -143,14 +77,11 @@ static void add_group(const tally_image_list *l, tally_span group, uint64_t key,
     while (2 * each <= l->count / UNITS_WANTED)
         each *= 2;
     for (size_t at = 0; at < group.count; at += each) {
-        const unit_files f = {
-            {group.first + at, tally_min(each, group.count - at)},
-            group, key
-        };
+        const tally_span f = {group.first + at, tally_min(each, group.count - at)};
         tally_unit u = {.offset = at, .stamp = key};
 
-        for (size_t i = 0; i < f.files.count; i++)
-            u.bytes += ((uint64_t)l->file[f.files.first + i].kilobytes + 1) << 10;
+        for (size_t i = 0; i < f.count; i++)
+            u.bytes += ((uint64_t)l->file[f.first + i].kilobytes + 1) << 10;
         tally_strbuf_add(units, &u, sizeof u);
         tally_strbuf_add(files, &f, sizeof f);
     }
