@@ -43,7 +43,7 @@ enum {
     STACK_BYTES = 1 << 20
 };
 
-/* Release 0.8 reads and writes the first two fields.  Missing ones are 0. */
+/* The fields that a short file lacks are 0. */
 typedef struct record {
     uint64_t token; /* 0: no owner */
     uint64_t epoch;
@@ -110,7 +110,7 @@ static void name_owner(const record *r, tally_lock_owner *to)
         snprintf(to->name, sizeof to->name, "process %" PRIu64 " on host %.64s", r->pid,
                  r->host);
     else
-        snprintf(to->name, sizeof to->name, "a process of an earlier release");
+        snprintf(to->name, sizeof to->name, "an unnamed process");
 }
 
 uint64_t tally_lock_epoch(const char *path)
@@ -139,8 +139,7 @@ static bool is_open_file(const tally_lock *l, const view *v)
            info.st_ino == v->info.st_ino;
 }
 
-/* Also notes a successor.  That of release 0.8 writes into the same file.  A copy has the token
- * too, but not the flock. */
+/* Also notes a successor.  A copy has the token too, but not the flock. */
 static bool is_own(tally_lock *l, const view *v, bool was_written)
 {
     if (v->error) return false;
@@ -295,8 +294,7 @@ static tally_owner_state judge(const tally_lock *l, const view *v)
         return TALLY_OWNER_NONE;
     if (r->epoch && r->epoch < l->own.epoch) return TALLY_OWNER_LOST;
     if (is_known) return is_held ? TALLY_OWNER_ALIVE : TALLY_OWNER_UNKNOWN;
-    if (scope && (scope == r->flock_scope || !r->pid)) return TALLY_OWNER_LOST;
-    return is_held && !r->pid ? TALLY_OWNER_UNNAMED : TALLY_OWNER_UNKNOWN;
+    return scope && scope == r->flock_scope ? TALLY_OWNER_LOST : TALLY_OWNER_UNKNOWN;
 }
 
 /* Step 1.  On a full disk the file stays empty, so that what the lock guards can still be read. */
@@ -372,7 +370,6 @@ typedef struct contender {
     const tally_lock_request *request;
     mode_t mode;
     record seen;
-    off_t activity;
     int polls;
     uint64_t polled, silence; /* milliseconds */
     bool has_announced;
@@ -414,14 +411,8 @@ static tally_status replace(tally_lock *l, contender *c, view *old, bool is_lost
  * second, so a pause of the file server or of this process is no silence. */
 static bool observe(contender *c, const record *r)
 {
-    SCOPED_VIEW activity = {.file = -1};
-
-    if (r->token && !r->pid && c->request->activity)
-        activity = open_view(c->request->activity, O_RDONLY, 0);
     const bool is_same = c->polls++ && r->token == c->seen.token;
-    const bool has_changed = r->heartbeat != c->seen.heartbeat ||
-                             (!activity.error && activity.info.st_size > c->activity);
-
+    const bool has_changed = r->heartbeat != c->seen.heartbeat;
     const uint64_t now = milliseconds();
     const uint64_t elapsed =
         tally_min(tally_max(now - c->polled, POLL_MILLISECONDS), 1000);
@@ -430,7 +421,6 @@ static bool observe(contender *c, const record *r)
     c->silence = is_same && !has_changed ? c->silence + elapsed : 0;
     if (!c->silence) c->blocked_polls = 0;
     c->seen = *r;
-    if (!activity.error) c->activity = activity.info.st_size;
     return is_same && has_changed;
 }
 

@@ -19,8 +19,6 @@ typedef struct tally_lock_request {
     bool waits;      /* for a live owner to release the lock, instead of failing */
     bool is_private; /* only this user can open the file */
     uint64_t epoch;  /* an owner of a lower epoch other than 0 is replaced at once */
-    /* NULL, or a file whose growth stands in for the heartbeat of an owner without a name. */
-    const char *activity;
 } tally_lock_request;
 
 typedef enum tally_owner_state {
@@ -28,7 +26,7 @@ typedef enum tally_owner_state {
     TALLY_OWNER_LOST, /* it can be replaced, but may only be suspended or cut off */
     TALLY_OWNER_UNKNOWN,
     TALLY_OWNER_ALIVE,
-    TALLY_OWNER_UNNAMED /* a plain flock, such as that of release 0.8 */
+    TALLY_OWNER_UNNAMED /* a flock without a record, as on a full disk */
 } tally_owner_state;
 
 typedef struct tally_lock_owner {

@@ -1,40 +1,12 @@
 /* lock.c — the lock of a run folder: FOLDER/lock, by the rule of base/system/lock_file.c.
  *
  * Under `tally launch --elastic` the number of the launch is the lock's epoch, so a later launch
- * does not wait for a lost host.  Release 0.8 has no heartbeat.  It shows itself by its flock, by
- * a socket where flock fails, and otherwise only by its metrics. */
+ * does not wait for a lost host. */
 
 #include "run/checkpoint/lock.h"
 
 #include "base/file.h"
 #include "run/elastic/supervision.h"
-
-#include <stddef.h>
-#include <stdio.h>
-#include <sys/socket.h>
-#include <sys/stat.h>
-#include <sys/un.h>
-#include <unistd.h>
-
-static bool has_socket_of_0_8(const char *folder)
-{
-    struct sockaddr_un address = {.sun_family = AF_UNIX};
-    struct stat s;
-
-    if (stat(folder, &s) != 0) return false;
-    const int length =
-        snprintf(address.sun_path + 1, sizeof address.sun_path - 1, "tally-run-%jx-%jx",
-                 (uintmax_t)s.st_dev, (uintmax_t)s.st_ino);
-    const socklen_t size =
-        (socklen_t)(offsetof(struct sockaddr_un, sun_path) + 1) + (socklen_t)length;
-    const int probe = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-
-    if (probe < 0) return false;
-    const bool is_bound = connect(probe, (const struct sockaddr *)&address, size) == 0;
-
-    close(probe);
-    return is_bound;
-}
 
 static tally_status refuse(const char *folder, const tally_lock_owner *owner)
 {
@@ -65,21 +37,18 @@ tally_status tally_lock_check_launch(const char *folder)
 tally_status tally_lock_take(tally_lock **lock, const char *folder, int timeout)
 {
     char path[TALLY_PATH_MOST], metrics[TALLY_PATH_MOST];
-    const tally_lock_request request = {.path = path,
-                                        .timeout = timeout,
-                                        .epoch = supervision_find().launch,
-                                        .activity = metrics};
-    tally_lock_owner owner = {TALLY_OWNER_ALIVE, "a process of an earlier release"};
+    const tally_lock_request request = {
+        .path = path, .timeout = timeout, .epoch = supervision_find().launch};
+    tally_lock_owner owner = {0};
 
     TALLY_TRY(tally_path(path, "%s/lock", folder));
     TALLY_TRY(tally_path(metrics, "%s/metrics.jsonl", folder));
     TALLY_TRY(tally_lock_check_launch(folder));
-    if (has_socket_of_0_8(folder)) return refuse(folder, &owner);
     const tally_status status = tally_lock_acquire(lock, &request, &owner);
 
     if (status) return status == TALLY_BUSY ? refuse(folder, &owner) : status;
-    /* A lost owner may have been stopped just before a write, and release 0.8 appends until its
-     * next checkpoint.  A copy leaves them with a file that is not in the folder. */
+    /* A lost owner may have been stopped just before a write.  A copy leaves it with a file that is
+     * not in the folder. */
     if (owner.state == TALLY_OWNER_LOST &&
         tally_file_copy(metrics, metrics, SIZE_MAX / 2))
         tally_error_clear();

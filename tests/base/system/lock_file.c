@@ -35,10 +35,10 @@ typedef enum rename_kind {
 static lock_support support;
 static rename_kind renaming;
 static _Thread_local const char *host = "n1";
-static bool really_sleeps, appends;
+static bool really_sleeps;
 static atomic_int sleeps;
-static char folder[] = "/tmp/tally-lock-XXXXXX", path[64], fresh[64], activity[64];
-static tally_lock_request request = {path, TALLY_LOCK_TIMEOUT, .activity = activity};
+static char folder[] = "/tmp/tally-lock-XXXXXX", path[64], fresh[64];
+static tally_lock_request request = {path, TALLY_LOCK_TIMEOUT};
 static _Thread_local tally_lock_owner owner;
 
 static void append(const char *to, const char *text)
@@ -65,7 +65,7 @@ int gethostname(char *name, size_t len)
 
 int nanosleep(const struct timespec *requested_time, struct timespec *remaining)
 {
-    if (++sleeps == 20 && appends) append(activity, "a line\n");
+    sleeps++;
     return really_sleeps || !path[0]
                ? (int)syscall(SYS_nanosleep, requested_time, remaining)
                : 0;
@@ -106,13 +106,11 @@ static void set_up(void)
     cr_assert(mkdtemp(folder) != NULL);
     snprintf(path, sizeof path, "%s/lock", folder);
     snprintf(fresh, sizeof fresh, "%s/lock.new", folder);
-    snprintf(activity, sizeof activity, "%s/activity", folder);
 }
 
 static void tear_down(void)
 {
     unlink(path);
-    unlink(activity);
     rmdir(folder);
 }
 
@@ -318,24 +316,6 @@ Test(lock_file, a_copy_of_the_file_has_no_owner)
     expect_ok(acquire(&second, "n1"));
     cr_assert(eq(int, sleeps, 0));
     expect_fail(tally_lock_check(first), FILE, "deleted, moved or replaced");
-}
-
-Test(lock_file, an_owner_of_release_0_8_shows_itself_by_its_flock_or_activity)
-{
-    TALLY_SCOPED_LOCK *lock = NULL;
-
-    append(path, "8 bytes.");
-    const int old = open(path, O_RDWR);
-
-    cr_assert(flock(old, LOCK_EX) == 0);
-    expect_fail(acquire(&lock, "n2"), BUSY, "an earlier release");
-    support = LOCAL_ONLY;
-    appends = true;
-    expect_fail(acquire(&lock, "n2"), BUSY, "an earlier release");
-    support = SHARED;
-    close(old);
-    expect_ok(acquire(&lock, "n2"));
-    cr_assert(eq(int, sleeps, 0));
 }
 
 Test(lock_file, nobody_waits_for_ever_for_a_plain_flock)
