@@ -54,12 +54,10 @@ keeps figures/loss-steps.svg report run --plots figures/loss-steps.svg
 sed -i 's/Helvetica/Times/' figures/loss-time.svg
 keeps figures/loss-time.svg report run --plots figures/loss-time.svg
 
-# Release 1.0 did not list single plots.
+# Without the list, a plot is the user's file.
 mkdir old
-for name in loss-steps.svg loss-steps.csv x.svg; do works report folder --plots old/$name; done
+works report folder --plots old/loss-steps.csv
 rm old/.tally-plots
-for name in loss-steps.svg loss-steps.csv x.svg; do works report second --plots old/$name; done
-echo "second,train_loss,3,0.5" >>old/loss-steps.csv
 keeps old/loss-steps.csv report second --plots old/loss-steps.csv
 printf '<svg xmlns="http://www.w3.org/2000/svg">\n</svg>\n' >old/drawing.svg
 keeps old/drawing.svg report second --plots old/drawing.svg

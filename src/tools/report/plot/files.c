@@ -1,7 +1,6 @@
 /* files.c — the plots of a page as SVG and CSV files.
  *
- * A folder's .tally-plots lists the checksums of the plots written there, and of their names.  Other or edited files
- * are the user's, except a single plot of release 1.0: it has an unlisted name, and the form of a plot. */
+ * A folder's .tally-plots lists the checksums of the plots written there.  Other or edited files are the user's. */
 
 #include "tools/report/plot/files.h"
 
@@ -179,11 +178,11 @@ static bool is_listed(const tally_strbuf *list, const char *bytes, size_t n, cha
 }
 
 /* The list gets the checksums before the files are written, so an interruption leaves none unlisted.
- * Appending keeps those of concurrent commands.  is_new: NULL for a folder; set if a single file's name is unlisted. */
+ * Appending keeps those of concurrent commands. */
 static tally_status extend_list(const plot_files *files, const char *folder,
-                                tally_strbuf *list, bool *is_new)
+                                tally_strbuf *list)
 {
-    char path[TALLY_PATH_MOST], name[TALLY_PATH_MOST], line[20];
+    char path[TALLY_PATH_MOST], line[20];
     TALLY_SCOPED char *old = NULL;
     size_t n = 0;
 
@@ -197,11 +196,6 @@ static tally_status extend_list(const plot_files *files, const char *folder,
 
         if (!is_listed(list, text->at, text->n, line))
             tally_strbuf_add_text(list, line);
-        snprintf(name, sizeof name, "%s%s", is_new ? files->path : file->name,
-                 is_new ? "" : extensions[i % PLOT_FORMATS]);
-        if (is_listed(list, basename(name), strlen(basename(name)), line)) continue;
-        tally_strbuf_add_text(list, line);
-        if (is_new) *is_new = true;
     }
     TALLY_TRY(tally_strbuf_status(list));
     const int file = open(path, O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW, 0666);
@@ -211,15 +205,7 @@ static tally_status extend_list(const plot_files *files, const char *folder,
     return TALLY_FAIL(FILE, "cannot write %s: %s", path, strerror(errno));
 }
 
-/* Whether `old` has the plot's CSV header, or the start tag and the end of our SVG files. */
-static bool has_form(const char *old, size_t n, const char *plot)
-{
-    if (*plot != '<') return strncmp(old, plot, strcspn(plot, "\n") + 1) == 0;
-    return strstr(old, " role=\"img\" aria-labelledby=\"p1-title p1-text\">\n<title") &&
-           strcmp(old + n - 7, "</svg>\n") == 0;
-}
-
-static bool may_replace(const char *path, const tally_strbuf *list, const char *like)
+static bool may_replace(const char *path, const tally_strbuf *list)
 {
     TALLY_SCOPED char *old = NULL;
     struct stat facts;
@@ -228,7 +214,7 @@ static bool may_replace(const char *path, const tally_strbuf *list, const char *
 
     if (lstat(path, &facts) != 0 || facts.st_size == 0) return true;
     if (!tally_file_read(path, MAX_READ_BYTES, &old, &n))
-        return is_listed(list, old, n, line) || (like && has_form(old, n, like));
+        return is_listed(list, old, n, line);
     tally_error_clear();
     return false;
 }
@@ -258,17 +244,16 @@ static tally_status write_one(const plot_files *files)
 {
     const plot_file *file = choose_plot(files);
     const tally_strbuf *text = &file->contents[is_wanted(files, PLOT_CSV)];
-    bool is_printed = strcmp(files->path, "-") == 0, is_new = false;
+    const bool is_printed = strcmp(files->path, "-") == 0;
     TALLY_SCOPED_STRBUF list = {0};
     char copy[TALLY_PATH_MOST];
 
     TALLY_TRY(tally_path(copy, "%s", files->path));
     /* In a folder such as /tmp, the list may be another user's. */
-    if (!is_printed && extend_list(files, dirname(copy), &list, &is_new))
-        tally_error_clear();
+    if (!is_printed && extend_list(files, dirname(copy), &list)) tally_error_clear();
     if (is_printed)
         fwrite(text->at, 1, text->n, stdout); /* main checks for write errors */
-    else if (!may_replace(files->path, &list, is_new ? text->at : NULL))
+    else if (!may_replace(files->path, &list))
         return TALLY_FAIL(FILE, "tally did not write %s as it is; remove it first",
                           files->path);
     else
@@ -296,7 +281,7 @@ static tally_status write_folder(const plot_files *files)
 
     fflush(stdout);
     TALLY_TRY(tally_directory_make(files->path));
-    TALLY_TRY(extend_list(files, files->path, &list, NULL));
+    TALLY_TRY(extend_list(files, files->path, &list));
     for (const plot_file *file = files->at; file < files->at + files->count; file++)
         for (plot_format k = 0; k < PLOT_FORMATS; k++) {
             if (!is_wanted(files, k) || (k == PLOT_SVG && !file->contents[k].n))
@@ -304,7 +289,7 @@ static tally_status write_folder(const plot_files *files)
             written++;
             TALLY_TRY(
                 tally_path(path, "%s/%s%s", files->path, file->name, extensions[k]));
-            if (may_replace(path, &list, NULL))
+            if (may_replace(path, &list))
                 TALLY_TRY(tally_file_replace(path, file->contents[k].at,
                                              file->contents[k].n));
             else
