@@ -108,7 +108,6 @@ tally_status tally_image_writer_add_decoded(tally_image_writer *w,
     stats.state = (uint16_t)state;
     stats.original = good ? r->to.hash : 0;
     stats.has_16_bits = good && r->to.has_16_bits;
-    stats.is_png_or_jpeg = r->kind == TALLY_FILE_PNG || r->kind == TALLY_FILE_JPEG;
     return tally_image_writer_add(w, stats, text);
 }
 

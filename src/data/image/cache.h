@@ -20,8 +20,8 @@ typedef struct tally_image_stats {
     uint64_t original; /* a hash of the image before it is resized */
     uint16_t state;
     bool has_16_bits;
-    bool is_png_or_jpeg;
-    uint32_t text; /* offset in the unit's text of its error message, or its label */
+    uint8_t unused; /* the struct is stored, so it has no padding */
+    uint32_t text;  /* offset in the unit's text of its error message, or its label */
 } tally_image_stats;
 
 tally_image_stats tally_image_measure(const uint8_t *pixels, size_t n);

@@ -5,13 +5,13 @@
  *     {"picture": [3, 32, 32], "classes": ["cat", "dog"], "fit": "crop", "bits": 8, ...}
  *
  * "interpolation", "crop" and "crop_offset" are the options of those names, and "label" is a
- * regression target as in data/schema.c. */
+ * regression target as in data/schema.c.  With "split_by": "resized", the hash that chooses the test
+ * images is that of the resized pixels. */
 
 #include "data/image/image_schema.h"
 
 #include "base/text.h"
 #include "data/json.h"
-#include "data/rows/version.h"
 
 #include <jansson.h>
 #include <math.h>
@@ -55,9 +55,8 @@ char *tally_image_schema_print(const tally_image_schema *schema)
         json_object_set_new(json, "channels_last", json_true());
     if (json && schema->bits)
         json_object_set_new(json, "bits", json_integer(schema->bits));
-    if (schema->label_files && !schema->is_legacy) tally_reader_set_version(json);
-    if (json && schema->label_files)
-        json_object_set_new(json, "label_files", json_true());
+    if (json && schema->splits_by_resized)
+        json_object_set_new(json, "split_by", json_string("resized"));
     if (json && schema->resizing.interpolation)
         json_object_update_new(
             json, json_pack("{s:s, s:f, s:s}", "interpolation",
@@ -135,10 +134,10 @@ static tally_status read(tally_image_schema *schema, const json_t *json)
     for (int i = 0; fit && i < TALLY_FIT_UNKNOWN; i++)
         if (strcmp(fit, fits[i]) == 0) schema->fit = i;
     schema->bits = (int)json_integer_value(json_object_get(json, "bits"));
-    schema->label_files = json_is_true(json_object_get(json, "label_files"));
     schema->channels_last = json_is_true(json_object_get(json, "channels_last"));
     schema->has_aliases = json_is_true(json_object_get(json, "aliases"));
-    schema->is_legacy = !schema->has_aliases && tally_reader_is_legacy(json);
+    schema->splits_by_resized =
+        strcmp(tally_json_text_at(json, "split_by"), "resized") == 0;
     TALLY_TRY(read_resizing(&schema->resizing, json));
     if (json_object_get(json, "label"))
         TALLY_TRY(tally_column_parse(&schema->target, json_object_get(json, "label")));
@@ -154,12 +153,6 @@ tally_status tally_image_schema_parse(tally_image_schema *schema, const char *te
     json_auto_t *json = json_loads(text, 0, &error);
     if (!json) return TALLY_FAIL(FORMAT, "schema: %s", error.text);
     return read(schema, json);
-}
-
-tally_layout_version tally_image_schema_layout(const tally_image_schema *schema)
-{
-    if (!schema->name || schema->label_files) return TALLY_LAYOUT_LABEL_FILES;
-    return schema->bits ? TALLY_LAYOUT_SPELLINGS : TALLY_LAYOUT_EXACT;
 }
 
 /* Whether a name is among "tench, Tinca tinca", in any case and with _ for a blank. */

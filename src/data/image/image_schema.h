@@ -23,12 +23,10 @@ typedef struct tally_image_schema {
     char **name;      /* owned; class names; NULL: classes are numbers */
     int fit;          /* how image files are resized to that shape: a tally_image_fit */
     /* The bit depth of image files: 8, or 16 if a pixel x has the fraction of a 16-bit value /
-     * 257.  0 in older runs, which read only PNG and JPEG, in folders with exact names. */
+     * 257.  0 if the images are arrays. */
     int bits;
-    /* is_legacy: its run split by resized pixels, and left label tables unchecked. */
-    bool is_legacy;
-    bool label_files;   /* of image files: TALLY_LAYOUT_LABEL_FILES applies */
-    bool channels_last; /* in the training array */
+    bool splits_by_resized; /* the hash that chooses test images is of resized pixels */
+    bool channels_last;     /* in the training array */
     tally_resizing resizing;
     bool has_aliases; /* of a published model: model/pretrained/classifier/schema.c */
     /* target: owned; of a regression, which has one class; else TALLY_IGNORED. */
@@ -46,17 +44,6 @@ typedef enum tally_image_fit {
     TALLY_FIT_STRETCH, /* ignore the aspect ratio */
     TALLY_FIT_UNKNOWN  /* the training images did not come from image files */
 } tally_image_fit;
-
-/* The rules by which a run finds its images.  Each reads some folders in another way than
- * the one before, and a stored run must get the same samples again. */
-typedef enum tally_layout_version {
-    TALLY_LAYOUT_EXACT,      /* train with test or val excludes other names */
-    TALLY_LAYOUT_SPELLINGS,  /* splits are recognized however they are spelled */
-    TALLY_LAYOUT_LABEL_FILES /* a flat test set may have labels beside class folders */
-} tally_layout_version;
-
-/* The newest, if the schema has no class names. */
-tally_layout_version tally_image_schema_layout(const tally_image_schema *schema);
 
 /* The class with that name, or with that number if classes have no names; -1: none. */
 int32_t tally_image_schema_class(const tally_image_schema *schema, const char *name);

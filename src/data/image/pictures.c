@@ -176,18 +176,16 @@ static tally_folder_rules choose_rules(const tally_source *s,
     const bool is_rule =
         strcmp(o->labels, "names") == 0 || strcmp(o->labels, "folders") == 0;
 
-    return (tally_folder_rules){
-        .schema = &p->schema,
-        .version =
-            is_test ? TALLY_LAYOUT_LABEL_FILES : tally_image_schema_layout(&p->schema),
-        .nested = o->nested,
-        .alike = o->alike,
-        .is_test = is_test,
-        .is_part = tally_group_get()->local,
-        .unlabelled = s->unlabelled,
-        .labels = f == p->folder || is_rule ? o->labels : "auto",
-        .column = o->target ? o->target : o->label,
-        .has_targets = p->schema.target.kind == TALLY_NUMBER};
+    return (tally_folder_rules){.schema = &p->schema,
+                                .nested = o->nested,
+                                .alike = o->alike,
+                                .is_test = is_test,
+                                .is_part = tally_group_get()->local,
+                                .unlabelled = s->unlabelled,
+                                .labels =
+                                    f == p->folder || is_rule ? o->labels : "auto",
+                                .column = o->target ? o->target : o->label,
+                                .has_targets = p->schema.target.kind == TALLY_NUMBER};
 }
 
 static tally_status decode(const tally_source *s, tally_image_folder *f,
@@ -219,7 +217,6 @@ static tally_status read_images(const tally_source *s, tally_image_folder *f,
     TALLY_TRY(tally_hosts_sum(&deep, NULL, 1));
     format->deep = deep;
     p->schema.bits = deep ? 16 : 8;
-    p->schema.label_files = true;
     return deep ? decode(s, f, path, rules, format) : TALLY_OK;
 }
 

@@ -113,29 +113,18 @@ typedef struct splitter {
     const tally_image_list *l;
     const tally_image_cache *c;
     int set[3]; /* that the files of each split go to; TALLY_NO_SPLIT: none */
-    bool png_and_jpeg_only, by_resized_pixels; /* in older runs */
+    bool by_resized_pixels;
     class *of; /* owned; one per class of the list, and one for files without a class */
 } splitter;
 
-static bool is_used(const splitter *d, const tally_image_stats *image)
+static bool is_used(const tally_image_stats *image)
 {
-    return image->state == TALLY_IMAGE_GOOD &&
-           (image->is_png_or_jpeg || !d->png_and_jpeg_only);
+    return image->state == TALLY_IMAGE_GOOD;
 }
 
 static uint64_t hash_of(const splitter *d, const tally_image_stats *image)
 {
     return d->by_resized_pixels ? image->hash : image->original;
-}
-
-/* An older run goes on with the images that it had. */
-static bool is_of_older_run(const tally_image_cache *c,
-                            const tally_image_schema *schema)
-{
-    for (size_t i = 0; i < c->count && schema->name && !schema->bits; i++)
-        for (size_t k = 0; k < c->unit[i].count; k++)
-            if (c->unit[i].stats[k].is_png_or_jpeg) return true;
-    return false;
 }
 
 static void map_sets(splitter *d, tally_folder_role role)
@@ -170,7 +159,7 @@ static void count(const splitter *d)
             class *is = &d->of[f->class < 0 ? d->l->classes : (size_t)f->class];
             uint64_t hash = hash_of(d, &b->stats[k]);
 
-            if (!is_used(d, &b->stats[k]) || d->set[f->set] == TALLY_NO_SPLIT) continue;
+            if (!is_used(&b->stats[k]) || d->set[f->set] == TALLY_NO_SPLIT) continue;
             is->count[d->set[f->set]]++;
             if (d->set[f->set] != TALLY_TRAIN) continue;
             if (hash < is->lowest) is->lowest = hash;
@@ -257,7 +246,7 @@ static tally_status add_all(tally_image_splits *s, const splitter *d, bool unlab
             const class *is = f->class < 0 ? NULL : &d->of[f->class];
             int set = d->set[f->set];
 
-            if (!is_used(d, &b->stats[k]) || f->part == TALLY_NO_SPLIT ||
+            if (!is_used(&b->stats[k]) || f->part == TALLY_NO_SPLIT ||
                 (!is && !unlabelled))
                 continue;
             *passed_over += set == TALLY_NO_SPLIT;
@@ -288,9 +277,7 @@ tally_status tally_image_splits_fill(tally_image_splits *s, tally_image_folder *
     tally_status status = TALLY_OK;
 
     if (!d.of) return TALLY_FAIL(MEMORY, "no memory for %zu classes", l->classes);
-    d.png_and_jpeg_only = !unlabelled && folder->role != TALLY_FOLDER_TEST &&
-                          is_of_older_run(d.c, schema);
-    d.by_resized_pixels = schema->is_legacy;
+    d.by_resized_pixels = schema->splits_by_resized;
     map_sets(&d, folder->role);
     if (folder->lacks_validation && d.set[TALLY_VALIDATE] == TALLY_VALIDATE)
         d.set[TALLY_VALIDATE] = TALLY_NO_SPLIT;

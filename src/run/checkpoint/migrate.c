@@ -68,9 +68,19 @@ static void migrate_graph(migration *m)
 
 /* ---- images ---- */
 
+/* Up to 0.7 a run chose its test images by their resized pixels, and read fewer layouts, formats and
+ * label tables.  A published model's schema has "aliases" instead of "reader". */
 static void migrate_images(migration *m)
 {
-    (void)m;
+    if (!json_object_get(m->schema, "picture")) return;
+    if (!json_object_get(m->schema, "reader") &&
+        !json_object_get(m->schema, "aliases")) {
+        set(m, m->schema, "split_by", json_string("resized"));
+        m->clears_data_hash |=
+            json_object_get(m->schema, "fit") != NULL; /* of image files */
+    }
+    json_object_del(m->schema, "reader");
+    json_object_del(m->schema, "label_files");
 }
 
 /* ---- tables, texts and the sample order ---- */

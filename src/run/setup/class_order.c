@@ -3,7 +3,6 @@
 #include "run/setup/class_order.h"
 
 #include "base/file.h"
-#include "data/rows/version.h"
 #include "model/model.h"
 #include "model/pretrained/classifier/classifier.h"
 #include "run/evaluation.h"
@@ -42,7 +41,7 @@ char *run_order_classes(const tally_source *s, const char *model)
         label ? json_object_get(label, "words") : json_object_get(schema, "classes");
     json_auto_t *before = json_copy(classes);
 
-    if (tally_reader_is_legacy(schema))
+    if (json_object_get(schema, "picture") && !json_object_get(schema, "bits"))
         return NULL; /* such as CIFAR, which stores indices */
     for (size_t i = 0; i < s->classes; i++) {
         const size_t k = take_name(names, json_string_value(json_array_get(wanted, i)));

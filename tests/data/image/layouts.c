@@ -167,23 +167,6 @@ Test(image_layouts, are_refused_with_the_cause)
     }
 }
 
-Test(image_layouts, a_stored_run_keeps_its_splits)
-{
-    tally_source s, stored;
-
-    create(TRAIN "test/1.png test.csv=file,label;1.png,dog");
-    expect_ok(open_as(&s, ",test=0", NULL));
-    cr_assert(eq(sz, s.test_count, 1));
-    json_auto_t *schema = json_loads(s.schema, 0, NULL);
-    cr_assert(json_object_del(schema, "label_files") == 0);
-    char *text = json_dumps(schema, 0);
-    expect_ok(open_as(&stored, ",test=0", text));
-    cr_assert(eq(sz, stored.test_count, 0));
-    free(text);
-    tally_source_close(&stored);
-    tally_source_close(&s);
-}
-
 Test(image_layouts, a_test_folder_gives_its_test_set_or_all_images)
 {
     static const char *const cases[][3] = {

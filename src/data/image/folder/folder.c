@@ -125,8 +125,6 @@ static tally_status read_folder(tally_image_list *l, const char *root,
     TALLY_TRY(follow_record(l));
     TALLY_TRY(label(l, &layout, rules));
     name_split_folders(l, &layout);
-    if (rules->version < TALLY_LAYOUT_LABEL_FILES)
-        memcpy(l->has, layout.has, sizeof l->has);
     for (size_t i = 0; i < l->count; i++) {
         const tally_image_file *f = &l->file[i];
         const char *name = tally_base_name(tally_image_list_name(l, i));

@@ -239,11 +239,8 @@ static bool read_label(const table *t, char text[TALLY_WORD_MOST])
 {
     const tally_cell *c = cell_of(t, t->label_column);
 
-    if (!*text_of(c, text)) return false;
-    return t->rules->schema->is_legacy
-               ? !tally_cell_is_one_of(c, TALLY_LEGACY_MISSING)
-               : !tally_label_is_missing(c, &t->rows.dialect, (size_t)t->label_column,
-                                         NULL);
+    return *text_of(c, text) &&
+           !tally_label_is_missing(c, &t->rows.dialect, (size_t)t->label_column, NULL);
 }
 
 static tally_status count_label(table *t, void *context)
@@ -316,8 +313,7 @@ static tally_status apply(table *t)
     if (t->has_header)
         snprintf(remark, sizeof remark, "column %s", first_text(t, t->label_column));
     tally_name_list_add(&t->l->label_sources, t->name, remark);
-    if (!t->rules->has_targets && !t->rules->schema->is_legacy)
-        TALLY_TRY(check_labels(t));
+    if (!t->rules->has_targets) TALLY_TRY(check_labels(t));
     return visit_rows(t, apply_record, &t->labels.words);
 }
 
@@ -380,9 +376,7 @@ static bool may_hold_labels(const table *t, const tally_image_file *f)
 
     if (f->class != TALLY_NO_CLASS || f->kilobytes > DETECTED_KILOBYTES_MAX ||
         tally_name_is_hidden(name) ||
-        !tally_name_is_of(name, t->rules->schema->is_legacy
-                                    ? ".csv .tsv .txt"
-                                    : ".csv .tsv .txt .jsonl .parquet"))
+        !tally_name_is_of(name, ".csv .tsv .txt .jsonl .parquet"))
         return false;
     snprintf(stem, sizeof stem, "%.*s", (int)(strrchr(name, '.') - name), name);
     if (tally_name_index_find(t->index, stem, TALLY_NO_SPLIT)) return false;

@@ -229,7 +229,6 @@ static tally_status assign(labeler *d)
     const bool is_flat = d->flat[TALLY_TRAIN];
 
     if (is_new(d) && !is_flat && !rules->nested) TALLY_TRY(check_class_folders(d));
-    if (rules->version < TALLY_LAYOUT_LABEL_FILES && !is_flat) return TALLY_OK;
     if (!wants(d, "names") && !wants(d, "folders"))
         TALLY_TRY(tally_label_tables_read(d->l, d->layout, rules, doubt));
     if (rules->has_targets && !rules->unlabelled && !d->l->label_sources.count)

@@ -84,8 +84,7 @@ static void settle_eval(search *s)
 
         if (split != TALLY_NO_SPLIT && !is_eval(s->top.name[i])) has[split] = true;
     }
-    s->eval_is_test = s->rules->version >= TALLY_LAYOUT_LABEL_FILES &&
-                      has[TALLY_VALIDATE] && !has[TALLY_TEST];
+    s->eval_is_test = has[TALLY_VALIDATE] && !has[TALLY_TEST];
 }
 
 static void find_exact(search *s)
@@ -193,7 +192,7 @@ static bool is_wrapped(const search *s, int split, int depth)
            (split_of(s, name) == split || tally_name_is_placeholder(name));
 }
 
-static tally_status take_splits(tally_image_layout *l, search *s, bool descends)
+static tally_status take_splits(tally_image_layout *l, search *s)
 {
     l->has_folders = true;
     for (int split = 0; split < 3; split++) {
@@ -201,14 +200,13 @@ static tally_status take_splits(tally_image_layout *l, search *s, bool descends)
 
         if (!s->name[split]) continue;
         TALLY_TRY(descend(folder, s->name[split]));
-        for (int depth = 0; descends; depth++) {
+        for (int depth = 0;; depth++) {
             TALLY_TRY(tally_subfolders_read(&s->other, s->root, folder));
             if (!is_wrapped(s, split, depth)) break;
             TALLY_TRY(descend(folder, s->other.name[0]));
         }
         memcpy(l->folder[split], l->base, sizeof l->base);
         TALLY_TRY(descend(l->folder[split], folder));
-        l->has[split] = !s->flat[split];
     }
     return TALLY_OK;
 }
@@ -243,7 +241,6 @@ static tally_status find_inside(tally_image_layout *l, search *s)
             return TALLY_OK;
     }
     l->inside = has[TALLY_VALIDATE] || has[TALLY_TEST];
-    if (l->inside) memcpy(l->has, has, sizeof has);
     return TALLY_OK;
 }
 
@@ -340,7 +337,6 @@ static tally_status find_wrapper(search *s, const char **wrapper)
 static tally_status find(tally_image_layout *l, search *s)
 {
     const tally_folder_rules *rules = s->rules;
-    const bool is_exact = rules->version == TALLY_LAYOUT_EXACT;
 
     for (int depth = 0;; depth++) {
         const char *wrapper = NULL;
@@ -348,17 +344,14 @@ static tally_status find(tally_image_layout *l, search *s)
 
         TALLY_TRY(tally_subfolders_read(&s->top, s->root, ""));
         find_exact(s);
-        if (is_exact && s->name[TALLY_TRAIN] &&
-            (s->name[TALLY_VALIDATE] || s->name[TALLY_TEST]))
-            return take_splits(l, s, false);
         TALLY_TRY(find_splits(s, &found));
-        if (found) return take_splits(l, s, true);
+        if (found) return take_splits(l, s);
         TALLY_TRY(find_wrapper(s, &wrapper));
         if (!wrapper || depth == WRAPPERS_MAX) break;
         TALLY_TRY(descend(l->base, wrapper));
         TALLY_TRY(descend(s->root, wrapper));
     }
-    if (is_exact || s->top.count < 2) return TALLY_OK;
+    if (s->top.count < 2) return TALLY_OK;
     TALLY_TRY(find_inside(l, s));
     return l->inside || rules->nested || rules->schema->classes ? TALLY_OK
                                                                 : check_classes(s);

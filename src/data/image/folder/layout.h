@@ -9,7 +9,6 @@
 /* How a folder is to be read; all borrowed. */
 typedef struct tally_folder_rules {
     const tally_image_schema *schema; /* of an earlier run, if it has classes */
-    tally_layout_version version;
     bool nested;        /* subfolders are classes, whatever they look like */
     bool is_test;       /* the folder is only evaluated on, and needs no training set */
     bool is_part;       /* of the data of all hosts, so one class is enough */
@@ -26,7 +25,6 @@ typedef struct tally_image_layout {
     char folder[3][TALLY_PATH_MOST]; /* of each split; "": none */
     bool has_folders; /* one of them is set; otherwise base has the classes */
     bool inside;      /* each class folder has one folder per split */
-    bool has[3];      /* a split has class folders in one of these ways */
 } tally_image_layout;
 
 /* Returns TALLY_FORMAT if the layout is ambiguous, or TALLY_FILE. */

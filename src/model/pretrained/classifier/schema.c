@@ -46,13 +46,12 @@ static json_t *describe_images(const tally_backbone *b, json_t *names, json_t *t
     const tally_preprocessing *p = &b->preprocessing;
 
     return json_pack(
-        "{s:[I, I, I], s:O, s:O*, s:i, s:i, s:i, s:s, s:i, s:b, s:s, s:f, s:s, s:b}",
+        "{s:[I, I, I], s:O, s:O*, s:i, s:i, s:i, s:s, s:i, s:s, s:f, s:s, s:b}",
         "picture", (json_int_t)b->channels, (json_int_t)p->size[0],
         (json_int_t)p->size[1], "classes", names, "label", target, "from", 0, "by", 255,
         "white", 255, "fit", p->stretches ? "stretch" : "crop", "bits", 8,
-        "label_files", true, "interpolation", p->is_bicubic ? "bicubic" : "bilinear",
-        "crop", p->crop, "crop_offset", p->rounds_offset ? "even" : "down", "aliases",
-        true);
+        "interpolation", p->is_bicubic ? "bicubic" : "bilinear", "crop", p->crop,
+        "crop_offset", p->rounds_offset ? "even" : "down", "aliases", true);
 }
 
 tally_status tally_classifier_schema(json_t **schema, const char *dir)
