@@ -11,9 +11,12 @@
 
 #include "run/checkpoint/migrate.h"
 
+#include "base/aliases.h"
+#include "base/spec/pairs.h"
 #include "data/json.h"
 #include "run/checkpoint/description.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -33,16 +36,55 @@ static void set(migration *m, json_t *object, const char *key, json_t *value)
 
 /* ---- options ---- */
 
+static void drop_from_spec(migration *m, json_t *object, const char *option,
+                           const char *key)
+{
+    for (;;) {
+        const char *spec = tally_json_text_at(object, option);
+        const tally_substring value = tally_spec_value(NULL, spec, key);
+
+        if (!value.at || m->lacks_memory) return;
+        const char *pair = value.at - strlen(key) - 1, *rest = value.at + value.length;
+
+        set(m, object, option,
+            *rest ? json_sprintf("%.*s%s", (int)(pair - spec), spec, rest + 1)
+                  : json_stringn(spec, (size_t)(pair - 1 - spec)));
+    }
+}
+
+/* The deleted keys are listed in base/aliases.c, where the parser of specs finds them too. */
 static void migrate_options(migration *m)
 {
-    (void)m;
+    json_t *flags = json_object_get(m->description, "flags"), *spec;
+    char member[TALLY_LABEL_MOST], flag[2 * TALLY_LABEL_MOST];
+    const char *option;
+
+    json_object_foreach(m->options, option, spec)
+    {
+        const char *text = json_is_string(spec) ? json_string_value(spec) : "";
+
+        snprintf(member, sizeof member, "%.*s", (int)strcspn(text, ":"), text);
+        for (const tally_alias *a = NULL;
+             (a = tally_alias_next(TALLY_ALIAS_KEY, member, a));) {
+            if (a->advice != tally_alias_deleted) continue;
+            drop_from_spec(m, m->options, option, a->alias);
+            drop_from_spec(m, flags, option, a->alias);
+            snprintf(flag, sizeof flag, "%s.%s", option, a->alias);
+            json_object_del(flags, flag);
+        }
+    }
 }
 
 /* ---- markers in the manifest ---- */
 
 static void migrate_markers(migration *m)
 {
-    (void)m;
+    static const char *const keys[] = {"sum_order", "modeled_overheads",
+                                       "balance_tokens", "dataset_objective",
+                                       "groups_by_host"};
+
+    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
+        json_object_del(m->description, keys[i]);
 }
 
 /* ---- graphs ---- */
