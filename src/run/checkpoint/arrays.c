@@ -7,6 +7,7 @@
 #include "run/checkpoint/arrays.h"
 
 #include "base/text.h"
+#include "run/checkpoint/migrate.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -252,21 +253,16 @@ static bool is_reset(const tally_arrays *a, const char *name)
     return false;
 }
 
-/* State that earlier releases did not write keeps its initial value. */
 bool tally_arrays_may_lack(const tally_arrays *a, const char *name)
 {
-    return strcmp(name, "mix.pulled") == 0 || strcmp(name, "mix.gradients") == 0 ||
-           strncmp(name, "mix.final", 9) == 0 || strcmp(name, "trainer.kernel") == 0 ||
-           strcmp(name, "trainer.progress") == 0 ||
-           strncmp(name, "trainer.outer_", 14) == 0 || is_optional(name) ||
+    return tally_migrate_may_lack(name) || is_optional(name) ||
            (a->model_only && is_of_trainer(name));
 }
 
-/* State that release 0.4.0 wrote as mix.change follows from the rest. */
 tally_status tally_arrays_check_extra(const tally_arrays *a, const char *path,
                                       const char *name)
 {
-    if (strcmp(name, "mix.change") == 0 || is_of_trainer(name) || is_optional(name) ||
+    if (tally_migrate_ignores(name) || is_of_trainer(name) || is_optional(name) ||
         is_reset(a, name))
         return TALLY_OK;
     return TALLY_FAIL(MISMATCH, "%s contains %s, which this run does not have", path,

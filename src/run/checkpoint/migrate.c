@@ -280,3 +280,19 @@ tally_status tally_migrate_checkpoint(json_t *manifest)
         set(&m, manifest, "data", json_string("0000000000000000"));
     return status_of(&m);
 }
+
+/* ---- arrays of state ---- */
+
+bool tally_migrate_may_lack(const char *name)
+{
+    return strcmp(name, "mix.pulled") == 0 || strcmp(name, "mix.gradients") == 0 ||
+           strncmp(name, "mix.final", 9) == 0 || strcmp(name, "trainer.kernel") == 0 ||
+           strcmp(name, "trainer.progress") == 0 ||
+           strncmp(name, "trainer.outer_", 14) == 0;
+}
+
+/* Only 0.4.0 wrote it. */
+bool tally_migrate_ignores(const char *name)
+{
+    return strcmp(name, "mix.change") == 0;
+}
