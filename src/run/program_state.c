@@ -85,7 +85,7 @@ static size_t length_without_levels(const char *spec)
     return (size_t)((off && off + strlen(",feedback=0") == end ? off : end) - spec);
 }
 
-/* Where votes are counted changes no state, and its default differs between releases. */
+/* Where votes are counted changes no state, so it may differ. */
 static bool is_same_setting(const char *key, const char *saved, const char *now)
 {
     static const char form[] = "vote:form=";

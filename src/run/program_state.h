@@ -28,8 +28,8 @@ void tally_program_state_identify(tally_program_state *s, const tally_layout *la
 tally_status tally_program_state_save(const tally_program_state *s, uint64_t step,
                                       void **bytes, size_t *size);
 
-/* Before a restore: if the state has another form of the run's exchange, such as an earlier release
- * derived, opens x again in that form.  Local if comm is NULL, otherwise collective. */
+/* Before a restore: if the state has another form of the run's exchange,
+ * opens x again in that form.  Local if comm is NULL, otherwise collective. */
 tally_status tally_program_state_adopt(tally_run *run, tally_exchange *x,
                                        tally_comm *comm, const void *bytes,
                                        size_t size);

@@ -155,7 +155,6 @@ static tally_status open_folder(tally_sync *s, const job_outline *job)
         s->comm, status ? status : tally_metrics_open_events(s->metrics, path, 0));
 }
 
-/* Earlier releases accepted this, so it is no error. */
 static void warn_of_unused_options(const tally_sync *s)
 {
     const tally_config *o = s->options;

@@ -29,8 +29,8 @@ struct recipe {
 
     double workers, hosts, weights;
     bool learns_attention; /* the model is a transformer with random weights */
-    /* The run derives its options again when it resumes, so it keeps the legacy rules of release 1.0. */
-    bool is_legacy;
+    /* The run derives its options again when it resumes, so its rules cannot change. */
+    bool derives_on_resume;
     bool keeps_batch;    /* of all-reduce, to compare with it */
     double steps, batch; /* of the run, and of one worker */
     double rate;         /* as derived so far, even if another is given */

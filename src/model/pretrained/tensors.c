@@ -1,7 +1,7 @@
 /* tensors.c — finds the tensors of a model in its files, and reads them.
  *
- * The files must hold exactly these tensors, apart from constants that old releases of
- * transformers saved.  Those of a classifier may lack its head, and have other heads. */
+ * The files must hold exactly these tensors, apart from constants that some versions of
+ * transformers save.  Those of a classifier may lack its head, and have other heads. */
 
 #include "base/allocation.h"
 #include "base/text.h"

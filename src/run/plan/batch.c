@@ -224,7 +224,7 @@ static double min_voter_batch(const sizes *z, double critical)
 /* A new transformer loses more by a batch above the critical size than a rank does by a small one. */
 static bool has_strict_limit(const plan_job *j)
 {
-    return j->recipe.learns_attention && !j->recipe.is_legacy;
+    return j->recipe.learns_attention && !j->recipe.derives_on_resume;
 }
 
 static void set_large_batch(sizes *z)

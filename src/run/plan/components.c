@@ -62,7 +62,8 @@ static bool is_general_default(const plan_job *j, const tally_choice *optimizer)
         return tally_provides(optimizer->member, NULL, "plain_sgd");
     return !optimizer->implied_by || optimizer->is_fallback ||
            optimizer->implied_by == plan_choice(j, "trainer") ||
-           (optimizer->implied_by == plan_choice(j, "codec") && !j->recipe.is_legacy);
+           (optimizer->implied_by == plan_choice(j, "codec") &&
+            !j->recipe.derives_on_resume);
 }
 
 /* Whether the option has a whole spec, as a run prints and stores it. */
@@ -90,7 +91,8 @@ static bool model_says_sync(const plan_job *j)
 
 bool plan_compressor_needs_sgd(const plan_job *j)
 {
-    return j->recipe.is_legacy && plan_has(j, "synchronous") && !plan_has(j, "mix") &&
+    return j->recipe.derives_on_resume && plan_has(j, "synchronous") &&
+           !plan_has(j, "mix") &&
            tally_implied_default(plan_choice(j, "codec")->member, "rule").at;
 }
 
@@ -100,7 +102,7 @@ static bool method_has_rules(const plan_job *j)
     const tally_selection *s = &j->settings->selection;
 
     if (changes_update(s)) return false;
-    if (!j->recipe.is_legacy) return true;
+    if (!j->recipe.derives_on_resume) return true;
     return plan_derives_rate(j)
                ? !plan_has(j, "momentum_correction")
                : is_standard_method(s) && !plan_compressor_needs_sgd(j);

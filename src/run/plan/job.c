@@ -207,7 +207,7 @@ plan_job plan_job_of(const tally_run *run, const plan_facts *facts)
                         is_open,
                         choose,
                         .rate = run->options->rate,
-                        .is_legacy = !j.settings->request.has_full_plan};
+                        .derives_on_resume = !j.settings->request.has_full_plan};
     if (!facts) return j;
     j.recipe.workers = count_workers(&j);
     j.recipe.hosts = facts->hosts;

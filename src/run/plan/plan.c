@@ -153,7 +153,7 @@ static double max_adaptive_rate(const plan_job *j)
         plan_fits_server(j->settings) && j->facts->hosts > 1 &&
         (plan_has(j, "predicted_weights") || plan_has(j, "predicted_rounds"));
 
-    if (plan_has(j, "synchronous") && !j->recipe.is_legacy)
+    if (plan_has(j, "synchronous") && !j->recipe.derives_on_resume)
         return fmax(2 * j->synchronous_rate, rounding * j->recipe.rate);
     return fmax(2 * j->recipe.rate, may_rise ? rounding * j->synchronous_rate : 0);
 }
@@ -176,10 +176,10 @@ static tally_status choose_all(tally_run *plan, const plan_facts *facts)
     if (!depends_on_rate(plan)) return status;
     if (!status && !has_conflict(plan) && plan->options->rate <= max_adaptive_rate(&j))
         return TALLY_OK;
-    const bool is_adaptive = !status && !has_conflict(plan) &&
-                             plan_has(&j, "synchronous") && !j.recipe.is_legacy &&
-                             recipe_correct_batch(&j.recipe).reason &&
-                             plan->options->rate <= 2 * uncorrected_rate(plan, facts);
+    const bool is_adaptive =
+        !status && !has_conflict(plan) && plan_has(&j, "synchronous") &&
+        !j.recipe.derives_on_resume && recipe_correct_batch(&j.recipe).reason &&
+        plan->options->rate <= 2 * uncorrected_rate(plan, facts);
 
     tally_error_clear();
     return choose_with(plan, facts, !is_adaptive, &j);

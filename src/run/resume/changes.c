@@ -130,7 +130,7 @@ static void note(comparison *c, tally_option_class defines, const char *key,
     }
 }
 
-/* A key that a later release has added does not reset the state of an earlier run. */
+/* A key that the stored spec lacks has its default, and then resets no state. */
 static void compare_keys(comparison *c, const char *spec)
 {
     const tally_family *family = tally_settings_family(c->now->option->name);
@@ -186,7 +186,7 @@ static void compare_members(comparison *c, const char *spec, tally_option_class 
     if (c->now->member) compare_keys(c, spec);
 }
 
-/* Returns whether the option differs at all.  An earlier release may lack it. */
+/* Returns whether the option differs at all.  The stored run may lack it. */
 static bool compare(option_changes *changes, const settings *s,
                     const json_t *description, const tally_option *o)
 {

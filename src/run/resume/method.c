@@ -65,8 +65,8 @@ bool method_has_strategy(const json_t *description, const json_t *flags,
                    *stored = stored_in(description, "options", *name);
         const bool is_exchange = strcmp(*name, "exchange") == 0;
 
-        /* Local steps that no flag has asked for are those of another strategy.  Releases up to 0.7
-         * stored no flags, so only those of the command can tell. */
+        /* Local steps that no flag has asked for are those of another strategy.  If the run
+         * has no stored flags, only those of the command can tell. */
         if (!preset && strcmp(*name, "mix") == 0 &&
             tally_strategy_value(strategy, "trainer") &&
             (flags || json_object_get(description, "flags")) &&

@@ -54,8 +54,8 @@ static tally_status refuse_run(const predict_request *a)
 {
     return TALLY_FAIL(OPTION,
                       "%s has no schema that describes its columns: if its data "
-                      "has no columns, use --data SPEC; if an older Tally trained "
-                      "it, tally eval scores it, and tally train --resume adds the "
+                      "has no columns, use --data SPEC; otherwise "
+                      "tally eval scores it, and tally train --resume adds the "
                       "schema",
                       a->run);
 }

@@ -104,7 +104,7 @@ static bool is_verdict(const json_t *v)
     return n > 0 && json_array_size(rows) == n;
 }
 
-/* Runs of older versions, and those that have not ended, have none. */
+/* A run may have none, such as one that has not ended. */
 static tally_status read_verdict(report_run *r)
 {
     char path[TALLY_PATH_MOST], *text;

@@ -6,7 +6,7 @@
 
 batch_correction local_correct_batch(const recipe *r)
 {
-    if (r->is_legacy) return (batch_correction){0};
+    if (r->derives_on_resume) return (batch_correction){0};
     if (!r->has(r, "averaged_rounds")) return (batch_correction){1};
     return (batch_correction){1, "a short run needs enough rounds of local steps",
                               MIN_LOCAL_STEPS};
@@ -21,7 +21,7 @@ void local_correct_optimizer(recipe *r)
     const bool averages_each_step =
         !r->has(r, "averaged_rounds") && !r->has(r, "federated_rounds");
 
-    if (r->is_legacy || r->workers < 2 || r->has(r, "sign_updates") ||
+    if (r->derives_on_resume || r->workers < 2 || r->has(r, "sign_updates") ||
         r->has(r, "orthogonal_updates"))
         return;
     if (r->get(r, "rule.beta2") <= SHORT_BETA2 &&
@@ -42,7 +42,7 @@ static bool can_end_rounds(const recipe *r)
 {
     return !r->has(r, "aggregate") && !r->has(r, "signs_only") &&
            !r->has(r, "outer_proposal") &&
-           !(r->is_legacy &&
+           !(r->derives_on_resume &&
              (r->has(r, "false_gradients") || r->has(r, "corrupt_messages")));
 }
 
@@ -70,7 +70,8 @@ void rounds_adapt(recipe *r, double preset)
     if (momentum < r->get(r, "outer.beta"))
         recipe_set(r, "outer.beta", momentum, "less momentum for %.0f rounds", rounds);
     if (fabs(r->get(r, "mix.every") - fmin(every, preset)) > 0) return;
-    if (r->is_legacy && !r->has(r, "pretrained_weights") && !r->has(r, "groups"))
+    if (r->derives_on_resume && !r->has(r, "pretrained_weights") &&
+        !r->has(r, "groups"))
         recipe_scale_rate(r, fmin(sqrt(r->batch / RECIPE_SMALL_BATCH), 1),
                           "small local batches");
     if (density > r->get(r, "codec.k"))

@@ -126,7 +126,7 @@ void server_correct_optimizer(recipe *r)
     const double synchronous = r->rate;
 
     adapt_to_consistency(r);
-    if (r->learns_attention && !r->is_legacy && r->rate < synchronous)
+    if (r->learns_attention && !r->derives_on_resume && r->rate < synchronous)
         recipe_set_embedding_ratio(
             r, fmin(EMBEDDING_SHARE * synchronous / r->rate, MAX_EMBEDDING_RATIO));
 }

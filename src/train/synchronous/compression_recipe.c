@@ -16,7 +16,7 @@ static bool is_sparse(const recipe *r)
 
 batch_correction compression_correct_batch(const recipe *r)
 {
-    if (r->is_legacy && r->has(r, "codec") && !r->has(r, "low_distortion"))
+    if (r->derives_on_resume && r->has(r, "codec") && !r->has(r, "low_distortion"))
         return (batch_correction){0};
     if (!is_sparse(r)) return (batch_correction){1};
     return (batch_correction){SPARSE_BATCH_SHARE,
@@ -26,7 +26,7 @@ batch_correction compression_correct_batch(const recipe *r)
 
 void compression_choose_block(recipe *r)
 {
-    if (!r->is_legacy && r->has(r, "scaled_signs"))
+    if (!r->derives_on_resume && r->has(r, "scaled_signs"))
         recipe_set_count(
             r, "codec.block", SIGNS_PER_SCALE * (r->has(r, "two_scales") ? 2 : 1),
             "short blocks separate the scales of rare and frequent tokens or classes");
@@ -35,7 +35,8 @@ void compression_choose_block(recipe *r)
 /* The vote and Signum have their own rules in recipe.c. */
 void compression_correct_optimizer(recipe *r)
 {
-    if (r->is_legacy || r->has(r, "signs_only") || r->has(r, "sign_updates")) return;
+    if (r->derives_on_resume || r->has(r, "signs_only") || r->has(r, "sign_updates"))
+        return;
     if (r->has(r, "momentum_correction"))
         recipe_set_momentum(r, 0, "DGC applies the momentum before the compression");
     else if (r->has(r, "biased_messages") && !r->has(r, "no_feedback"))

@@ -66,7 +66,7 @@ static tally_status read_health(const tally_folder *f, settings *s, stored_healt
     double reached = (double)INFINITY;
     bool exists;
 
-    /* Releases up to 0.7 stored no statistics, so the last logged loss stands in. */
+    /* If the checkpoint has no statistics, the last logged loss stands in. */
     if (f->loaded_step && !json)
         TALLY_TRY(tally_metrics_visit_run(f->path, "train/loss", note_loss, &reached));
     *h = (stored_health){

@@ -188,7 +188,7 @@ static tally_status set_aside_checkpoint(const rewinding *r, const char *name,
     if (*stays) return TALLY_OK;
     TALLY_TRY(set_aside_records(r));
     TALLY_TRY(copy_run_files(r->out, r->aside));
-    /* The checkpoints of the first release do not describe their run. */
+    /* A checkpoint that does not describe its run needs the run's manifest. */
     if (m.step && !m.run) TALLY_TRY(copy_once(r->out, r->aside, "manifest.json"));
     return move_aside(r, name);
 }

@@ -149,7 +149,7 @@ static bool suits_two_levels(const plan_job *j)
     if (is_plain_vote(j))
         return !names_method(j) ||
                !(optimizer_takes_bits(j) ||
-                 (plan_has(j, "exchange.form") && j->recipe.is_legacy));
+                 (plan_has(j, "exchange.form") && j->recipe.derives_on_resume));
     return plan_has(j, "synchronous") && plan_has(j, "optional_levels") &&
            has_any(j, "encoded_messages zero groups") && !needs_each_rank(j) &&
            !plan_has(j, "optional_feedback");

@@ -403,7 +403,7 @@ static void tabulate(plot_figure *to, const plot_chart *c, bool of_means)
     }
 }
 
-/* A CSV keeps its columns across releases, so the ranges of the older plots are in a second one. */
+/* The ranges of a chart without range columns go to a second CSV. */
 static void add_text(plot_figure *to, const plot_chart *c)
 {
     plot_figure ranges = {.wants_csv = to->wants_csv};

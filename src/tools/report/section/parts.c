@@ -3,8 +3,8 @@
  *     gradient | encode  wait  wire  decode | apply
  *              |          exchange          |
  *
- * Run folders of older versions know the exchange as a whole, and so do trainers other
- * than lockstep.  Hogwild, and servers of older versions, log them only for each worker. */
+ * Some runs know only the exchange as a whole, such as those of trainers other than lockstep.
+ * Others, such as Hogwild's, log the parts only for each worker. */
 
 #include "tools/report/page.h"
 
@@ -54,7 +54,7 @@ static double mean_of_workers(const report_run *r, report_part part)
     return workers > 0 ? sum / workers : (double)NAN;
 }
 
-/* The column lacks the processes of older versions, and the mean those that have not ended. */
+/* The column may lack some processes, and the mean lacks those that have not ended. */
 bool report_part_total(const report_run *r, report_part part, double *seconds)
 {
     const double mean = mean_of_workers(r, part);

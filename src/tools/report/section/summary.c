@@ -174,7 +174,7 @@ static void write_table(report_page *p)
     sheet_table_end(&p->sheet);
 }
 
-/* Earlier releases stored fewer options. */
+/* A manifest need not have every option. */
 static char *option_or_default(tally_arena *arena, const report_run *r,
                                const char *name)
 {

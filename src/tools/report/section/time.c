@@ -129,7 +129,7 @@ typedef struct evenness {
     uint64_t slowest;       /* rank */
 } evenness;
 
-/* 1 if all ranks have the same.  Servers of release 1.0 counted only pushes. */
+/* 1 if all ranks have the same.  Pushes stand in where a server has logged no samples. */
 static double samples_of(const report_run *r, uint64_t rank)
 {
     double samples = 1, share = 0, changes = 0;

@@ -1,7 +1,7 @@
 /* given.c — the options that the user gave to a run, as opposed to those that Tally derived.
  *
  * A manifest has the flags as typed, except those of the network, which are recovered from the stored
- * communicator.  Runs of programs and of releases before 0.8 have no flags, so all used options count. */
+ * communicator.  If it has no flags, as that of a program, all used options count. */
 
 #include "base/aliases.h"
 #include "base/text.h"
