@@ -201,6 +201,7 @@ static const tally_alias aliases[] = {
 
     /* Deleted options.  The migration drops these keys from stored runs. */
     {TALLY_ALIAS_FLAG, false, NULL,        "omit_node",  .advice = tally_alias_deleted},
+    {TALLY_ALIAS_FLAG, false, NULL,        "own_links",  .advice = tally_alias_deleted},
     {TALLY_ALIAS_KEY, false, "sim",        "overheads",  .advice = tally_alias_deleted, .accepted = "1"},
     {TALLY_ALIAS_KEY, false, "sim",        "congestion", .advice = tally_alias_deleted},
     {TALLY_ALIAS_KEY, false, "label_flip", "rows",       .advice = tally_alias_deleted},

@@ -330,8 +330,6 @@ tally_status bench_predict(cli_failure *failure, int count, char *const *words)
                                 "the batch size per rank of tally train, or a fixed global one (weak)"                                              },
         {"factors",         &j.factor_words,           NULL,               "N",
                                 "rank of the PowerSGD approximation (4)"                                                                            },
-        {"own-links",       NULL,                      &j.own_links,       NULL,
-                                "obsolete: the ranks of a node share its link, also under sim"                                                      },
         {"bare",            NULL,                      &j.strategies.bare, NULL,
                                 "no time for encoding, decoding or TCP"                                                                             },
         {"failures",        &j.failure_flags.failures, NULL,               "HOURS",

@@ -13,7 +13,6 @@ enum { BENCH_MAX_RANKS = 1 << 24, BENCH_MAX_COLUMNS = 16 };
 
 /* The command line, as text and parsed. */
 typedef struct bench_request {
-    bool own_links; /* an obsolete flag */
     const char *rank_words, *net_words, *scaling, *factor_words;
     const char *product_words, *memory_words;
     bench_given given;
