@@ -314,7 +314,7 @@ int main(int argc, char **argv)
                                  .node = 1,
                                  .alpha = latencies[k],
                                  .beta = beta,
-                                 .gap = 2e-6};
+                                 .gap = 10e-6};
             double largest = 0;
             size_t at = 0;
 

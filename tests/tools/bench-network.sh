@@ -8,7 +8,7 @@ net=(net --rounds 1 --sizes "8,64K,256K" --comm)
 slow=sim:ranks=4,alpha=1e-3,beta=8e-8
 holds "len(r['pairs']) == 6 and r['site_of_node'] == [0] * 4 and near(r['bisection_gb_per_s'], 0.025) and
     all(near(p['latency_us'], 1000) and near(p['gb_per_s'], 0.0125) and near(p['two_way_gb_per_s'], 0.025) and
-        near(p['messages_per_s'], 1 / (2e-6 + 8 * 8e-8)) for p in r['pairs'])" "${net[@]}" $slow
+        near(p['messages_per_s'], 1 / (10e-6 + 8 * 8e-8)) for p in r['pairs'])" "${net[@]}" $slow
 "$TALLY" bench "${net[@]}" $slow | grep -q " 100 Mbit/s" || fail "no bandwidth in Mbit/s"
 for site in 3 5; do
     holds "r['site_of_node'] == [k // $site for k in range(6)] and r['sim_mismatch'] is None and

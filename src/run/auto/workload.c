@@ -189,7 +189,7 @@ rank_rates workload_rates(const tally_run *run)
 
     if (!sim_counts_flops(run->comm)) return (rank_rates){0};
     if (!tally_provides(&run->comm->ops->about, NULL, "simulated_ranks") ||
-        o->counts_only_flops || run->objective || !(workload_flops(run) > 0))
+        sim_omits_charges(run->comm) || run->objective || !(workload_flops(run) > 0))
         return (rank_rates){(double)INFINITY, (double)INFINITY};
     const rank_rates typical =
         rates_of_threads(tally_max(run->options->threads, 1), sim_memory_bandwidth(o));

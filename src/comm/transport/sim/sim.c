@@ -61,6 +61,7 @@ typedef struct citizen { /* what a rank has besides its clock */
 
 typedef struct world {
     const sim *options;
+    bool omits_charges;
     tally_baton baton;
     sim_links links;
     citizen *citizens;
@@ -519,6 +520,16 @@ bool sim_uses_cpu_clock(const tally_comm *c)
 bool sim_counts_flops(const tally_comm *c)
 {
     return c->ops->spend && !sim_uses_cpu_clock(c);
+}
+
+void sim_omit_charges(tally_comm *c)
+{
+    if (c->ops == &tally_comm_sim) world_of(c->inner)->omits_charges = true;
+}
+
+bool sim_omits_charges(const tally_comm *c)
+{
+    return c->ops == &tally_comm_sim && world_of(c->inner)->omits_charges;
 }
 
 void sim_set_charges(tally_comm *c, sim_charges charges)

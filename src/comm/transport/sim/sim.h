@@ -20,7 +20,6 @@ typedef struct sim {
     double fault_seconds;
     uint64_t slow_node;
     double slow_factor;
-    bool counts_only_flops; /* no option: set by tally bench exchange --bare */
 } sim;
 
 extern const tally_option sim_options[];
@@ -42,6 +41,10 @@ bool sim_uses_cpu_clock(const tally_comm *c);
 
 /* Whether ranks are simulated, and charged only what they declare with tally_spend. */
 bool sim_counts_flops(const tally_comm *c);
+
+/* For tally bench exchange --bare: from now on, the runs of all ranks get no sim_charges. */
+void sim_omit_charges(tally_comm *c);
+bool sim_omits_charges(const tally_comm *c);
 
 /* What that clock charges a rank while it trains a run, besides its gradients.  Seconds at speed 1. */
 typedef struct sim_charges {

@@ -168,8 +168,7 @@ static tally_status on_rank(tally_comm *c, const void *context)
 {
     const job *j = context;
 
-    if (j->strategies.bare && c->ops == &tally_comm_sim)
-        ((sim *)c->options)->counts_only_flops = true;
+    if (j->strategies.bare) sim_omit_charges(c);
     TALLY_TRY(tally_network_measure(c));
     const tally_network net = tally_network_of(c);
     bench b = {j, c,
