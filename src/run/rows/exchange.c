@@ -4,6 +4,7 @@
 
 #include "base/declaration.h"
 #include "base/option.h"
+#include "base/spec/pairs.h"
 #include "optim/clip/clip.h"
 #include "optim/optimizer/signum.h"
 #include "optim/rows/row_update.h"
