@@ -216,7 +216,8 @@ Test(measurement, occupies_a_gigabit_link_briefly)
 {
     tally_network net;
 
-    expect_ok(tally_launch("sim:ranks=2,alpha=50e-6,beta=8e-9", measure_briefly, &net));
+    expect_ok(tally_launch("sim:ranks=2,alpha=50e-6,beta=8e-9,gap=2e-6",
+                           measure_briefly, &net));
     expect_link(tally_network_slowest(&net), 50e-6, 8e-9);
 }
 

@@ -203,7 +203,7 @@ Test(butterfly, the_default_is_within_15_percent_of_the_best_algorithm)
     for (int ranks = 3; ranks <= 13; ranks += 5)
         for (size_t k = 0; k < 3; k++)
             for (size_t bytes = 1 << 10; bytes <= 1 << 18; bytes *= 16) {
-                snprintf(spec, sizeof spec, "sim:ranks=%d,alpha=%g", ranks,
+                snprintf(spec, sizeof spec, "sim:ranks=%d,alpha=%g,gap=2e-6", ranks,
                          latencies[k]);
                 const double seconds =
                     seconds_of(spec, (tally_sum_choice){TALLY_SUM_AUTO}, bytes);
