@@ -16,8 +16,7 @@
 
 enum { ALPHA, BETA, NEAR_ALPHA, NEAR_BETA, GAP, NEAR_GAP };
 
-static const double lines[] = {50e-6, 8e-9,  0.5e-6, 1e-10,
-                               2e-6,  0.1e-6}; /* the gaps are the defaults of sim */
+static const double lines[] = {50e-6, 8e-9, 0.5e-6, 1e-10, 2e-6, 0.1e-6};
 
 typedef struct trial {
     const char *spec, *codec;
@@ -90,8 +89,8 @@ static void expect_within(double formula, double sim, double share, const char *
 /* What the clock of sim rounds away. */
 static const double exact = 1e-9;
 
-static void compare(tally_network c, const char *spec, const char *codec, size_t values,
-                    double share)
+static void compare_within(tally_network c, const char *spec, const char *codec,
+                           size_t values, double share, double byte_share)
 {
     const exchange_job job = {&c, codec, "mean", values, 1};
     const trial sim = on_sim(&c, spec, codec, values);
@@ -99,9 +98,15 @@ static void compare(tally_network c, const char *spec, const char *codec, size_t
 
     expect_ok(exchange_cost_of(spec, &job, &cost));
     expect_within(cost.transfer.seconds, sim.seconds, share, spec, &c);
-    cr_assert(fabs(cost.transfer.bytes / sim.bytes - 1) < 0.01,
+    cr_assert(fabs(cost.transfer.bytes / sim.bytes - 1) < byte_share,
               "%s, %d ranks: formula %.0f bytes, sim %.0f", spec, c.ranks,
               cost.transfer.bytes, sim.bytes);
+}
+
+static void compare(tally_network c, const char *spec, const char *codec, size_t values,
+                    double share)
+{
+    compare_within(c, spec, codec, values, share, 0.01);
 }
 
 /* Ranks that take turns on a link hide some of each other's latency.  So a formula is exact where only
@@ -167,11 +172,18 @@ Test(bench_cost, sums_of_several_ranks_a_node_are_exact)
     compare_sum(3, 12, 3, 12 * 1000, exact);
 }
 
+/* Near hosts avoid congestion in levels, whose groups may be unequal.  Distant ones do not. */
 Test(bench_cost, the_default_all_reduce_is_near)
 {
     for (int ranks = 2; ranks <= 16; ranks += 7)
-        for (size_t values = 1 << 8; values <= 1 << 16; values *= 16)
-            compare(cluster(ranks, 1), "allreduce", NULL, values, 0.15);
+        for (size_t values = 1 << 8; values <= 1 << 16; values *= 16) {
+            tally_network c = cluster(ranks, 1);
+
+            compare_within(c, "allreduce", NULL, values, 0.15, 0.03);
+            c.link[TALLY_BETWEEN_NODES] = (tally_link_cost){
+                100 * lines[ALPHA], 100 * lines[BETA], 100 * lines[GAP]};
+            compare(c, "allreduce", NULL, values, 0.15);
+        }
 }
 
 Test(bench_cost, other_counts_of_ranks_are_near)
