@@ -34,6 +34,11 @@ static void set(migration *m, json_t *object, const char *key, json_t *value)
     m->lacks_memory |= json_object_set_new(object, key, value) != 0;
 }
 
+static bool has(const json_t *object, const char *key)
+{
+    return json_object_get(object, key) != NULL;
+}
+
 /* ---- options ---- */
 
 static void drop_from_spec(migration *m, json_t *object, const char *option,
@@ -110,27 +115,20 @@ static void migrate_graph(migration *m)
 
 /* ---- images ---- */
 
-/* Up to 0.7 a run chose its test images by their resized pixels, and read fewer layouts, formats and
+/* Before 0.6 a run chose its test images by their resized pixels, and read fewer layouts, formats and
  * label tables.  A published model's schema has "aliases" instead of "reader". */
 static void migrate_images(migration *m)
 {
-    if (!json_object_get(m->schema, "picture")) return;
-    if (!json_object_get(m->schema, "reader") &&
-        !json_object_get(m->schema, "aliases")) {
+    if (!has(m->schema, "picture")) return;
+    if (!has(m->schema, "reader") && !has(m->schema, "aliases")) {
         set(m, m->schema, "split_by", json_string("resized"));
-        m->clears_data_hash |=
-            json_object_get(m->schema, "fit") != NULL; /* of image files */
+        m->may_read_other_rows |= has(m->schema, "fit"); /* only image files have it */
     }
     json_object_del(m->schema, "reader");
     json_object_del(m->schema, "label_files");
 }
 
 /* ---- tables, texts and the sample order ---- */
-
-static bool has(const json_t *object, const char *key)
-{
-    return json_object_get(object, key) != NULL;
-}
 
 static bool has_source(const migration *m, const char *name)
 {
