@@ -124,7 +124,8 @@ function(tally_check name)
   # A test gets only the references that it declares, whatever is installed.
   list(JOIN arg_USES "," declared)
   # hwloc's plug-ins look for GPUs and displays, which takes a fifth of a short job's time under mpirun.
-  set(environment OPENBLAS_NUM_THREADS=1 HWLOC_PLUGINS_PATH=${PROJECT_BINARY_DIR}/no-plugins
+  # Endless and slow simulated runs without --output must leave no folders behind.
+  set(environment TALLY_LONG_RUN_SECONDS=1e18 OPENBLAS_NUM_THREADS=1 HWLOC_PLUGINS_PATH=${PROJECT_BINARY_DIR}/no-plugins
     TALLY_TEST_QUICK_PYTHON=1 TALLY_TEST_USES=${declared})
   if(NOT arg_USES)
     list(APPEND environment PYTHONPATH=${tests_dir}/support/no-references)

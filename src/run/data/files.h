@@ -18,6 +18,9 @@ tally_status run_files_open(tally_run *run,
 
 void run_files_close(run_files *f); /* f may be NULL, as in the next two */
 
+/* Records the files of a run that has got its folder only after it was opened.  Local. */
+tally_status run_files_record(run_files *f, const tally_source *s);
+
 /* Adds the key "files" to the run's description.  Returns false if out of memory. */
 bool run_files_describe(const run_files *f, json_t *description);
 

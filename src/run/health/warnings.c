@@ -23,17 +23,6 @@ void tally_report_data_note(const tally_run *run)
                 note);
 }
 
-void tally_warn_checkpoints_without_output(const tally_run *run)
-{
-    const tally_config *o = run->options;
-
-    if (!o->checkpoint_every || o->out || run->resume) return;
-    run_warn(run,
-             "--checkpoint-every %llu saves nothing without an output folder: add "
-             "--output DIR",
-             (unsigned long long)o->checkpoint_every);
-}
-
 /* Does not apply to simulated ranks, whose time is modelled. */
 void tally_report_shared_cores(const tally_run *run)
 {

@@ -10,9 +10,6 @@
 /* The data source's note: samples that were skipped, and why. */
 void tally_report_data_note(const tally_run *run);
 
-/* Checkpoints were requested, but there is no output folder. */
-void tally_warn_checkpoints_without_output(const tally_run *run);
-
 /* An attack delays ranks that share cores with others. */
 void tally_report_shared_cores(const tally_run *run);
 

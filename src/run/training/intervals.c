@@ -14,7 +14,9 @@
 #include "run/training/intervals.h"
 
 #include "base/scalar.h"
+#include "base/status.h"
 #include "base/stop.h"
+#include "base/system/clock.h"
 #include "comm/collective/butterfly/merge.h"
 #include "comm/network.h"
 #include "comm/transport/sim/sim.h"
@@ -26,6 +28,7 @@
 #include "run/metrics/quantization.h"
 #include "run/plan/mode.h"
 #include "run/rows/sharded_table.h"
+#include "run/setup/automatic_folder.h"
 #include "run/training/interrupt.h"
 #include "run/training/observe.h"
 #include "train/local/mix.h"
@@ -33,7 +36,6 @@
 #include "train/trainer.h"
 
 #include <math.h>
-#include <stdlib.h>
 #include <string.h>
 
 enum {
@@ -44,16 +46,16 @@ enum {
 
 static const double check_seconds = 15, log_seconds = 60, async_check_seconds = 300;
 
-/* A run is long from here on.  The FLOPs take that time at 100 GFLOP/s. */
-static const double long_seconds = 900, long_flops = 9e13;
+/* A run is long from here on: 15 minutes at 100 GFLOP/s. */
+static const double long_flops = 9e13;
 
 static const double max_evaluation_share = 0.04, estimate_seconds = 2;
 
 /* The ranks take the maximum of each field. */
 typedef struct timings {
     double step, since_save, since_validation, save_spacing, subset_spacing;
-    double stop;         /* 1: a signal has arrived */
-    double is_temporary; /* 1: tally.train deletes the run folder after a failure */
+    double stop;    /* 1: a signal has arrived */
+    double overdue; /* the seconds since the run has become long; negative before */
 } timings;
 
 static run_intervals *intervals_of(const tally_run *run)
@@ -95,12 +97,12 @@ static tally_status space_evaluations(run_intervals *s, const tally_run *run)
                                        epochs / MIN_EVALUATIONS);
 
     if (spacing < 2) return TALLY_OK;
-    uint64_t is_long = run_sample_flops(run) *
-                           (double)(p->train_count * epochs * run->options->pipeline) >=
-                       long_flops * sim_speed_of(run->comm);
+    uint64_t is_large = run_sample_flops(run) * (double)(p->train_count * epochs *
+                                                         run->options->pipeline) >=
+                        long_flops * sim_speed_of(run->comm);
 
-    TALLY_TRY(tally_merge_max(run->crew, &is_long));
-    if (!is_long) return TALLY_OK;
+    TALLY_TRY(tally_merge_max(run->crew, &is_large));
+    if (!is_large) return TALLY_OK;
     s->epochs_per_evaluation = spacing;
     if (p->validate_count)
         run_say(
@@ -170,7 +172,8 @@ static tally_status measure(run_intervals *s, const tally_run *run, timings *t)
                    s->saves.spacing,
                    s->subsets.spacing,
                    tally_stop_requested() && !is_asynchronous(run),
-                   getenv("TALLY_TEMPORARY_OUTPUT") != NULL};
+                   fmax(now - s->began_at, tally_process_seconds()) -
+                       automatic_folder_seconds()};
     const tally_status status =
         tally_merge_record(run->crew, t, sizeof *t, keep_maxima);
 
@@ -209,36 +212,44 @@ static double seconds_to_check(const tally_run *run)
                : check_seconds;
 }
 
+/* ---- a run without --output ---- */
+
 /* The first step also prepares kernels and connections, and a later one may include a suspension.
- * Returns whether to measure again soon. */
-static bool warn_of_no_output(run_intervals *s, const tally_run *run, const timings *t)
+ * *is_unsure: the run seems long, but must be measured again soon. */
+static bool is_long(const run_intervals *s, const tally_run *run, const timings *t,
+                    bool *is_unsure)
 {
-    const double step =
-        s->checked_step == s->first_step ? t->step : fmin(t->step, s->step_seconds);
-    const double left = step * (double)(run->steps - run->step),
+    const bool is_first = s->checked_step == s->first_step;
+    const double step = is_first ? t->step : fmin(t->step, s->step_seconds),
                  measured = t->step * (double)(run->step - s->checked_step);
 
-    if ((run->folder ? t->is_temporary <= 0 : run->options->checkpoint_every > 0) ||
-        s->has_warned || left < long_seconds)
-        return false;
-    if (measured <
-        (s->checked_step == s->first_step ? log_seconds : estimate_seconds / 2))
-        return true;
-    const bool in_hours = left >= 6000;
+    if (t->overdue >= 0) return true;
+    if (t->overdue + step * (double)(run->steps - run->step) < 0) return false;
+    *is_unsure = measured < (is_first ? log_seconds : estimate_seconds / 2);
+    return !*is_unsure;
+}
 
-    s->has_warned = true;
-    run_warn(run, "this run will take about %.*f %s, and nothing will be saved%s",
-             in_hours, left / (in_hours ? 3600 : 60), in_hours ? "h" : "min",
-             run->folder ? " if it fails: pass output=DIR" : ": add --output DIR");
-    return false;
+/* The steps so far are saved after the next one, which the trainer then knows in advance. */
+static tally_status open_folder(run_intervals *s, tally_run *run, timings *t)
+{
+    const tally_status status =
+        run_usage_interrupt(run, COMM_CHECKPOINTS, automatic_folder_open);
+
+    s->opens_folder = false;
+    s->saved_at = -(double)INFINITY;
+    t->since_save = (double)INFINITY;
+    if (!status || !tally_error_agreed()) return status;
+    run_warn(run, "this long run has no --output, and cannot be saved: %s",
+             tally_error_sentence());
+    tally_error_clear();
+    return TALLY_OK;
 }
 
 /* ---- deciding ---- */
 
-static void plan_check(run_intervals *s, tally_run *run, const timings *t)
+static void plan_check(run_intervals *s, tally_run *run, const timings *t, bool is_soon)
 {
     const uint64_t every = run->options->validate_every;
-    const bool is_soon = warn_of_no_output(s, run, t);
     const uint64_t regular =
                        steps_in(is_soon ? estimate_seconds : seconds_to_check(run), t),
                    to_save = steps_in(seconds_to_save(s, run, t) + t->step, t);
@@ -262,6 +273,7 @@ static tally_status check(run_intervals *s, const step_event *event, step_action
     tally_run *run = event->run;
     const uint64_t planned = run->learner->control.checkpoint_step;
     const bool has_score = event->score->count > 0;
+    bool is_soon = false;
     timings t;
 
     TALLY_TRY(measure(s, run, &t));
@@ -273,7 +285,9 @@ static tally_status check(run_intervals *s, const step_event *event, step_action
     due->validates_subset |= seconds_to_subset(run, &t) <= 0 && !due->ends_epoch;
     if (due->saves) t.since_save = 0;
     if (due->validates_subset) t.since_validation = 0;
-    plan_check(s, run, &t);
+    if (s->opens_folder && !run->folder && is_long(s, run, &t, &is_soon))
+        TALLY_TRY(open_folder(s, run, &t));
+    plan_check(s, run, &t, is_soon);
     s->step_seconds = t.step;
     return TALLY_OK;
 }
@@ -321,9 +335,14 @@ tally_status run_intervals_decide(const step_event *event, step_actions *due)
 tally_status run_intervals_begin(tally_run *run)
 {
     run_intervals *s = intervals_of(run);
+    const uint64_t every = run->folder ? 0 : run->options->checkpoint_every;
 
+    if (every && !s->opens_folder)
+        run_warn(run, "checkpoint_every has no effect without the option output");
+    else if (every && every <= run->steps)
+        TALLY_TRY(run_usage_interrupt(run, COMM_CHECKPOINTS, automatic_folder_open));
     s->first_step = s->checked_step = s->logged_step = run->step;
-    s->checked_at = s->saved_at = s->validated_at = tally_now(run->comm);
+    s->began_at = s->checked_at = s->saved_at = s->validated_at = tally_now(run->comm);
     s->checked_spent = run->spent.steps;
     s->step_seconds = 1;
     run->learner->control.check_step = run->step + 1;

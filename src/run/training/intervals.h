@@ -11,7 +11,8 @@
 /* Times and durations are by tally_now of this rank.  All other fields are the same on all ranks. */
 typedef struct run_intervals {
     bool evaluates_each_epoch; /* may be set before training */
-    bool is_requested;         /* see run_intervals_request */
+    bool opens_folder; /* likewise: without one, see run/setup/automatic_folder.h */
+    bool is_requested; /* see run_intervals_request */
     double requested_seconds;
 
     uint64_t first_step, checked_step, logged_step;
@@ -19,10 +20,10 @@ typedef struct run_intervals {
     uint64_t skips_until; /* epochs that end before this step get no checkpoint */
     uint64_t epochs_per_evaluation;
     uint64_t timed_steps[2]; /* of the last two checkpoints, if saved by time; else 0 */
-    bool logs_at_check, has_warned, has_warned_of_saves;
+    bool logs_at_check, has_warned_of_saves;
     double step_seconds;
 
-    double checked_at, checked_spent, saved_at, validated_at;
+    double began_at, checked_at, checked_spent, saved_at, validated_at;
     pacing_history saves, subsets;
 } run_intervals;
 

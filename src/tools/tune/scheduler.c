@@ -5,9 +5,13 @@
  *
  * A finished trial is saved before the next one is assigned. */
 
+#include "base/scalar.h"
+#include "base/status.h"
 #include "comm/collective/blocking.h"
 #include "comm/tags.h"
 #include "run/checkpoint/lock.h"
+#include "run/checkpoint/rewind/location.h"
+#include "run/setup/automatic_folder.h"
 #include "tools/console/words.h"
 #include "tools/tune/tune.h"
 
@@ -50,6 +54,37 @@ static tally_status save_record(tune_scheduler *d)
                         : TALLY_OK;
 }
 
+static tally_status claim_folder(tune_scheduler *d)
+{
+    TALLY_TRY(location_check_folder(d->plan->out));
+    TALLY_TRY(tally_directory_make(d->plan->out));
+    return tally_lock_take(&d->lock, d->plan->out, TALLY_LOCK_TIMEOUT);
+}
+
+/* The groups end their trials at about the same time, so the search takes rounds of equal length. */
+static tally_status open_folder_if_long(tune_scheduler *d)
+{
+    const size_t groups = d->peer_count + 1;
+    const double seconds = (tally_now(d->all) - d->began_at) *
+                           (double)tally_divide_up(d->search.count, groups) /
+                           (double)tally_divide_up(d->ended, groups);
+
+    if (!d->opens_folder || d->plan->out || seconds < automatic_folder_seconds())
+        return TALLY_OK;
+    char *path = tally_arena_allocate(&d->arena, TALLY_PATH_MOST, 1);
+
+    d->opens_folder = false;
+    TALLY_TRY(tally_arena_check(&d->arena, "a path"));
+    if (automatic_folder_make("tune", path)) {
+        cli_say(stderr, "tally: warning: this long search cannot be saved: ",
+                tally_error_sentence());
+        return TALLY_OK;
+    }
+    d->plan->out = path;
+    cli_say(stderr, "there is no --output, so this search is saved in ", path);
+    return claim_folder(d);
+}
+
 static tally_status end_trial(tune_scheduler *d, const tune_report *r)
 {
     tally_trial *t = &d->search.trials[r->trial];
@@ -68,6 +103,7 @@ static tally_status end_trial(tune_scheduler *d, const tune_report *r)
     snprintf(t->why, sizeof t->why, "%s", r->why);
     d->ended++;
     print_trial(d, t, (size_t)r->trial);
+    TALLY_TRY(open_folder_if_long(d));
     return save_record(d);
 }
 
@@ -190,12 +226,14 @@ static tally_status open_peers(tune_scheduler *d)
     return TALLY_OK;
 }
 
-tally_status tune_scheduler_open(tune_scheduler *d, tally_comm *all,
-                                 const tune_plan *plan, uint64_t validate)
+tally_status tune_scheduler_open(tune_scheduler *d, tally_comm *all, tune_plan *plan,
+                                 uint64_t validate)
 {
-    *d = (tune_scheduler){.plan = plan, .all = all, .validate = validate};
+    *d = (tune_scheduler){
+        .plan = plan, .all = all, .validate = validate, .began_at = tally_now(all)};
     tally_trial *trials = tally_arena_allocate(&d->arena, plan->trials, sizeof *trials);
 
+    if (plan->out) TALLY_TRY(claim_folder(d));
     TALLY_TRY(
         tally_arena_check(&d->arena, "%llu trials", (unsigned long long)plan->trials));
     d->search = (tally_search){.seed = plan->asked.options->seed,
@@ -213,6 +251,7 @@ tally_status tune_scheduler_open(tune_scheduler *d, tally_comm *all,
 
 void tune_scheduler_close(tune_scheduler *d)
 {
+    tally_lock_release(&d->lock);
     tally_search_close(&d->search);
     tally_arena_free(&d->arena);
 }

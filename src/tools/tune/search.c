@@ -10,8 +10,6 @@
 #include "base/text.h"
 #include "data/messages/advice.h"
 #include "parallel/plugin/plugins.h"
-#include "run/checkpoint/lock.h"
-#include "run/checkpoint/rewind/location.h"
 #include "run/health/identity.h"
 #include "tools/console/json.h"
 #include "tools/console/words.h"
@@ -115,23 +113,14 @@ static tally_status prepare(tune_group *g)
     return status;
 }
 
-static tally_status open_scheduler(tune_group *g, tally_lock **lock)
-{
-    if (g->plan->out) {
-        TALLY_TRY(location_check_folder(g->plan->out));
-        TALLY_TRY(tally_directory_make(g->plan->out));
-        TALLY_TRY(tally_lock_take(lock, g->plan->out, TALLY_LOCK_TIMEOUT));
-    }
-    TALLY_TRY(tune_scheduler_open(g->scheduler, g->all, g->plan, g->validate));
-    g->scheduler->lock = *lock;
-    return TALLY_OK;
-}
-
-static tally_status search(const tune_job *j, tune_group *g, tally_lock **lock)
+static tally_status search(const tune_job *j, tune_group *g)
 {
     tally_status status = TALLY_OK;
 
-    TALLY_TRY(agree(g->all, g->scheduler ? open_scheduler(g, lock) : TALLY_OK));
+    TALLY_TRY(agree(g->all, g->scheduler ? tune_scheduler_open(g->scheduler, g->all,
+                                                               g->plan, g->validate)
+                                         : TALLY_OK));
+    if (g->scheduler) g->scheduler->opens_folder = true;
     double begin = tally_now(g->all);
     tally_stop_on_signals();
     TALLY_TRY(tune_group_work(g));
@@ -141,7 +130,7 @@ static tally_status search(const tune_job *j, tune_group *g, tally_lock **lock)
     return agree(g->all, status);
 }
 
-static tally_status tune(const tune_job *j, tune_group *g, tally_lock **lock)
+static tally_status tune(const tune_job *j, tune_group *g)
 {
     tally_comm *all = g->all;
     int together = (int)j->plan.together;
@@ -155,7 +144,7 @@ static tally_status tune(const tune_job *j, tune_group *g, tally_lock **lock)
                             all->size, (unsigned long long)j->plan.together));
     TALLY_TRY(tally_comm_split(all, all->rank / together, all->rank, &g->comm));
     TALLY_TRY(agree(all, prepare(g)));
-    return search(j, g, lock);
+    return search(j, g);
 }
 
 tally_status tune_search_run(tally_comm *c, void *context)
@@ -164,13 +153,11 @@ tally_status tune_search_run(tally_comm *c, void *context)
     tune_scheduler scheduler = {0};
     tune_group g = {
         .plan = &j->plan, .all = c, .scheduler = c->rank == 0 ? &scheduler : NULL};
-    tally_lock *lock = NULL;
-    tally_status status = tune(j, &g, &lock);
+    tally_status status = tune(j, &g);
     bool together = !status || tally_error_agreed();
 
     status = cli_failure_on_rank(j->failure, c, status);
     tune_scheduler_close(&scheduler);
-    tally_lock_release(&lock);
     if (g.comm && together) tally_comm_close(g.comm);
     return status;
 }

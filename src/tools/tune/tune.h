@@ -104,7 +104,7 @@ typedef struct tune_reply {
 
 /* Rank 0's state of the search. */
 typedef struct tune_scheduler {
-    const tune_plan *plan;
+    tune_plan *plan;
     tally_comm *all;
     tally_search search;
     uint64_t validate;
@@ -113,7 +113,9 @@ typedef struct tune_scheduler {
     struct tune_peer *peers;  /* the other groups */
     tally_request **requests; /* one of each peer */
     size_t peer_count;
-    struct tally_lock *lock; /* of plan->out, once it is claimed */
+    struct tally_lock *lock; /* owned: of plan->out, once it is claimed */
+    bool opens_folder;       /* without plan->out, once the search is long */
+    double began_at;
     tally_arena arena;
 } tune_scheduler;
 
@@ -137,8 +139,8 @@ tally_status tune_group_work(tune_group *g);
 /* ---- scheduler.c, on rank 0 ---- */
 
 /* d is zeroed, and may be closed without being opened. */
-tally_status tune_scheduler_open(tune_scheduler *d, tally_comm *all,
-                                 const tune_plan *plan, uint64_t validate);
+tally_status tune_scheduler_open(tune_scheduler *d, tally_comm *all, tune_plan *plan,
+                                 uint64_t validate);
 
 /* Computes the reply to a report.  Local. */
 tally_status tune_scheduler_answer(tune_scheduler *d, const tune_report *report,

@@ -28,9 +28,10 @@ typedef struct server_job {
     uint64_t first_batch; /* batches that this rank has computed by then */
     bool is_resumed, saves_codec_state;
     const void *plugin_owner; /* of the records of store/plugins.c; NULL: none */
-    plugin_result worker_plugin_state; /* from the checkpoint */
-    uint64_t checkpoint_every;         /* steps; 0: the run is not saved */
-    double patience;                   /* --stall-timeout */
+    plugin_result worker_plugin_state;  /* from the checkpoint */
+    uint64_t checkpoint_every;          /* steps; 0: the run cannot be saved */
+    struct tally_folder *const *folder; /* on a server, *folder is set once it is */
+    double patience;                    /* --stall-timeout */
     int in_flight;           /* the most batches that a worker may hold at once */
     bool overlaps_on_demand; /* only those that wait for other hosts take several */
     /* Optional, for a rank that only works: called after each push. */

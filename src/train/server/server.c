@@ -170,8 +170,10 @@ static server_job job_of(tally_run *run)
     const tally_consistency_ops *consistency = tally_consistency_of(run);
     const bool on_demand = own->in_flight == 0 && !own->replay &&
                            consistency->overlaps_by_default && run->comm->nodes > 1;
-    const bool saves_plugin = (o->out || run->resume) && every &&
-                              saves_codec_state(run) &&
+    /* A run of the library's own model may get a folder later.  Its workers' state is then not saved. */
+    const bool is_saved = o->out || run->resume,
+               may_be_saved = is_saved || !run->objective;
+    const bool saves_plugin = is_saved && every && saves_codec_state(run) &&
                               plugin_may_have_state(&tally_codec_family, o->codec);
 
     return (server_job){.options = own,
@@ -196,12 +198,13 @@ static server_job job_of(tally_run *run)
                         .seed = o->seed,
                         .steps = run->steps,
                         .first_step = run->step,
-                        .saves_codec_state = saves_codec_state(run),
+                        .saves_codec_state = is_saved && saves_codec_state(run),
                         .plugin_owner = saves_plugin ? &run->exchange : NULL,
                         .is_resumed = run->resume != NULL,
                         .after_push = run->breathe && !run->crew ? call_breathe : NULL,
                         .context = run,
-                        .checkpoint_every = o->out || run->resume ? every : 0,
+                        .checkpoint_every = may_be_saved ? every : 0,
+                        .folder = &run->folder,
                         .patience = o->patience};
 }
 

@@ -14,6 +14,7 @@ import subprocess
 import tempfile
 import time
 import unittest
+from unittest import mock
 
 TALLY = os.path.abspath(os.environ["TALLY"])
 GOLDEN = os.path.abspath(f"{os.path.dirname(__file__)}/../../golden")
@@ -104,8 +105,7 @@ class Intervals(InFolder):
         for name, (ranks, flags, is_exact) in TRAINERS.items():
             with self.subTest(name):
                 job = f"{flags} --steps {STEPS} {network(ranks, name)}"
-                fast, said = train_once(job)
-                self.assertNotIn("nothing will be saved", said)
+                fast, _ = train_once(job)
                 slow, _ = train(f"{job}{minute_steps(fast)} --output {name}")
                 if fast["seconds"]:  # with a latency, checkpoints are slow too, and therefore rare
                     seconds = [series(name, "train/seconds")[step] for step in series(name, "checkpoint/seconds")]
@@ -152,12 +152,6 @@ class Intervals(InFolder):
         self.assertLessEqual(set(epochs), set(saved("run")))
         self.assertLessEqual(len(saved("run")), len(epochs) + 2)
 
-    def test_a_long_run_without_output_warns_once(self):
-        for nap in 3, 60:
-            _, said = train(f"{DIGITS} --batch-size 1 --steps {int(1800 / nap)} --comm sim:ranks=2 --trainer.nap {nap}")
-            self.assertEqual(len(re.findall("about (29|30) min, and nothing will be saved", said)), 1)
-            self.assertLess(said.index("nothing will be saved"), said.index("subset"))
-
     def test_slow_checkpoints_are_rare(self):
         """The messages of a checkpoint take a minute or more."""
         result, said = train(f"{ROWS} --epochs 8 --comm sim:ranks=2,alpha=8 --stall-timeout 1e5 --timeout 0 "
@@ -197,6 +191,73 @@ class Intervals(InFolder):
         self.assertEqual(series("stops", "validate/loss"), each)
         self.assertEqual(list(series("long", "validate/loss").items()), [*list(each.items())[3::4], max(each.items())])
         self.assertEqual(long["final_model_xxh3"], short["final_model_xxh3"])
+
+
+class WithoutOutput(InFolder):
+    """A long command opens a folder."""
+
+    def setUp(self):
+        super().setUp()
+        environment = mock.patch.dict(os.environ, HOME=os.getcwd())
+        environment.start()
+        self.addCleanup(environment.stop)
+        os.environ.pop("TALLY_LONG_RUN_SECONDS", None)
+
+    def folder(self, said):
+        folder, = re.findall(r"is saved in (\S+)", said)
+        return folder
+
+    def test_every_trainer(self):
+        folders = []
+        for name, (ranks, flags, is_exact) in TRAINERS.items():
+            with self.subTest(name):
+                job = f"{flags} --steps {STEPS} {network(ranks, name)}"
+                fast, _ = train_once(job)
+                slow, said = train(f"{job}{minute_steps(fast)} --keep 9 --quiet")
+                folders.append(self.folder(said))
+                first, *_, last = saved(folders[-1])
+                resumed, _ = train(f"--resume {folders[-1]}/checkpoints/step-{first:012} {network(ranks, name)}")
+                self.assertEqual((last, resumed["steps"]), (STEPS, STEPS))
+                if is_exact:
+                    self.assertEqual(slow["final_model_xxh3"], fast["final_model_xxh3"])
+                if is_exact and name != "compressed":  # the workers' error feedback is not saved
+                    self.assertEqual(resumed["final_model_xxh3"], fast["final_model_xxh3"])
+        self.assertEqual(sorted(os.listdir()), sorted(folders))
+
+    def test_a_wrong_forecast(self):
+        """Only the validations are slow, and the first one follows the first checks."""
+        _, said = train(f"{DIGITS} --batch-size 16 --epochs 120 --early-stop 200 {network(2)},eval_seconds=0.1")
+        self.assertGreater(min(series(self.folder(said), "validate/loss")), 1)
+
+    def test_checkpoint_every(self):
+        train(f"{ROWS} --steps 4 --checkpoint-every 5")
+        self.assertEqual(os.listdir(), [])
+        folder = self.folder(train(f"{ROWS} --steps 4 --checkpoint-every 2")[1])
+        self.assertEqual(saved(folder), [2, 4])
+        for words in ["eval"], ["predict", "--data", "digits"], ["export", "-o", "model.onnx"]:
+            subprocess.run([TALLY, words[0], folder, *words[1:]], check=True, capture_output=True)
+
+    def test_a_working_directory_that_is_not_writable(self):
+        os.chdir("/proc")
+        folder = self.folder(train(f"{ROWS} --steps 2 --checkpoint-every 2")[1])
+        self.assertEqual((os.path.dirname(folder), saved(folder)), (os.environ["HOME"], [2]))
+        os.environ.update(HOME="/proc", TMPDIR="/proc")
+        self.assertIn("cannot be saved", train(f"{ROWS} --steps 30 --comm sim:ranks=2 --trainer.nap 60")[1])
+
+    def test_an_interrupt(self):
+        os.environ["TALLY_LONG_RUN_SECONDS"] = "0"
+        with subprocess.Popen([*TRAIN, *ROWS.split(), "--epochs", "1000000", "--quiet"], text=True,
+                              stderr=subprocess.PIPE) as job:
+            folder = self.folder(next(line for line in job.stderr if "saved in" in line))
+            job.send_signal(signal.SIGINT)
+            step, = re.findall(rf"after step (\d+) .*--resume\s+{folder}", job.stderr.read(), re.S)
+        self.assertEqual(saved(folder)[-1], int(step))
+
+    def test_a_search(self):
+        job = f"{ROWS} --steps 4 --vary lr=0.01..0.1 --trials 3 --comm sim:ranks=1 --trainer.nap 100"
+        said = subprocess.run([TALLY, "tune", *job.split()], text=True, capture_output=True, check=True).stderr
+        self.assertEqual(os.listdir(), [self.folder(said)])
+        subprocess.run([TALLY, "tune", "--resume", self.folder(said), "--trials", "4"], capture_output=True, check=True)
 
 
 class SlowHosts(InFolder):

@@ -152,7 +152,8 @@ static bool waits_for_checkpoint(const tally_store *s)
     const server_job *job = s->job;
     uint64_t step = tally_store_step(s), every = job->checkpoint_every;
 
-    return s->consistency->need && every && step > step_reporter_done(&s->reporter) &&
+    return s->consistency->need && every && *job->folder &&
+           step > step_reporter_done(&s->reporter) &&
            (step % every == 0 || step == job->learner->control.check_step);
 }
 

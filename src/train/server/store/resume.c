@@ -117,7 +117,7 @@ tally_status tally_store_save_progress(tally_store *s)
 {
     const size_t slot = find_slot(s->state, "progress");
 
-    if (slot == s->state->count) return TALLY_OK;
+    if (slot == s->state->count || !*s->job->folder) return TALLY_OK;
     progress_words words = {
         {step_reporter_done(&s->reporter), (uint64_t)s->count, s->version}
     };
