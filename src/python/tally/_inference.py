@@ -427,7 +427,7 @@ class Model:
         name, categories = self.columns[index] or index, self.categories[index]
         column = _columns.convert(name, cells)
         is_object = column.type == _columns.BYTES or column.declared == _columns.UNDECLARED
-        if is_object and "version" not in self._schema:  # 0.7 has named such categories by str
+        if is_object and self._schema.get("cells") == "text":  # such categories are named by str
             return _columns.convert(name, [c if _tables.is_missing(c) else str(c) for c in _tables.cells(cells)])
         if column.type > _columns.FLOAT64:
             return column
