@@ -262,6 +262,7 @@ static void add_readers(migration *m, const json_t *manifest, json_t *file)
 
 tally_status tally_migrate_checkpoint(json_t *manifest)
 {
+    static const char no_hash[] = "0000000000000000";
     const json_t *files = json_object_get(manifest, "files");
     migration m = {json_object_get(manifest, "run")};
 
@@ -270,12 +271,12 @@ tally_status tally_migrate_checkpoint(json_t *manifest)
         add_readers(&m, manifest, json_array_get(files, i));
     json_t *hash = json_object_get(manifest, "data");
 
-    if (!json_is_string(hash)) return status_of(&m);
+    if (json_string_length(hash) != strlen(no_hash)) return status_of(&m);
     if (m.may_read_other_rows && !m.clears_data_hash)
         set(&m, m.description, UNCHECKED_DATA_KEY, json_incref(hash));
     /* Those of 0.1 lack the description, which would tell whether the data is a table. */
     if (m.may_read_other_rows || m.clears_data_hash || !m.description)
-        set(&m, manifest, "data", json_string("0000000000000000"));
+        set(&m, manifest, "data", json_string(no_hash));
     return status_of(&m);
 }
 
