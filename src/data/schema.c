@@ -84,7 +84,7 @@ int32_t tally_target_label(const tally_column *c, double value)
 
 /* ---- to JSON ---- */
 
-/* NULL if a category is not UTF-8, which an exact schema allows. */
+/* NULL if a category is not UTF-8. */
 static json_t *categories_to_json(const tally_labels *l)
 {
     json_auto_t *words = json_array();

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Stored models predict as under Tally 1.1 where the current rules would read their input differently, and a resume says
-# what it cannot check.  migrated/write.sh has written the runs "table" and "chat".
+# what it cannot check.  migrated/write.sh has written the runs "table", "classes" and "chat".
 . "$(dirname "$0")/../lib.sh"
 tests=$(realpath "$(dirname "$0")/../..")
 stored=$tests/program/checkpoints/migrated
@@ -45,6 +45,12 @@ omits "$unchecked"
 sed -i '2s/^0,/1,/' table.csv
 "$TALLY" train --resume table --steps 32 2>err && fail "a renewed run resumes on other data"
 says "trained on different data"
+
+cp -r "$stored/classes" .
+succeed eval classes --json
+has_loss classes
+succeed train --resume classes --steps 22
+succeed train --resume classes --steps 24
 
 # ---- numeric dates, also after an export and a resume ----
 cp -r "$tests"/python/stored_encodings/{schema-3-dates,dates.csv} .

@@ -191,8 +191,8 @@ static tally_status number_categories(const tally_table_merger *m,
         tally_categories_prune(c, tally_table_min_frequency(m, merged), kept);
     else
         TALLY_TRY(tally_labels_check(
-            c, v->options->alike, c == &v->schema->target ? v->file.dialect.file : NULL,
-            kept));
+            c, v->schema->exact ? TALLY_SIMILAR_KEEP : v->options->alike,
+            c == &v->schema->target ? v->file.dialect.file : NULL, kept));
     for (int32_t *id = merged->id; merged->ids && id < merged->id + merged->ids; id++)
         *id = *id < 0 ? tally_category_bucket(c, (uint32_t) ~*id) : kept[sorted[*id]];
     if (c->has_levels) return TALLY_OK;

@@ -57,14 +57,25 @@ bool tally_cell_copy(const tally_cell *c, tally_strbuf *to)
     return is_utf8;
 }
 
-static void from_windows_1252(char string[TALLY_WORD_MOST])
+static bool is_utf8(const char *string)
+{
+    size_t n = 1;
+
+    for (size_t left = strlen(string); left && n; left -= n, string += n)
+        n = tally_utf8_read(string, left, &(uint32_t){0});
+    return n > 0;
+}
+
+/* From Windows-1252, or from Latin-1, which keeps the order of strings. */
+static void transcode(char string[TALLY_WORD_MOST], bool is_latin)
 {
     const tally_cell c = {.at = string, .n = (uint32_t)strlen(string)};
     uint8_t utf8[TALLY_WORD_MOST] = {0};
 
     for (int32_t i = 0, used = 0; i < (int32_t)c.n && used < TALLY_WORD_MOST - 8;)
-        used += (int32_t)tally_utf8_write(utf8 + used,
-                                          (uint32_t)tally_cell_character(&c, &i));
+        used += (int32_t)tally_utf8_write(
+            utf8 + used,
+            is_latin ? (uint8_t)string[i++] : (uint32_t)tally_cell_character(&c, &i));
     memcpy(string, utf8, sizeof utf8);
 }
 
@@ -119,11 +130,12 @@ tally_status tally_cell_string(const tally_cell *c, tally_place place, bool exac
                             TALLY_WORD_MOST - 1);
     if (strlen(string) < c->n && memchr(c->at, '\0', c->n))
         return tally_refuse(place, "a NUL byte, expected text");
+    if (exact && !is_utf8(string)) transcode(string, true);
     if (exact) return TALLY_OK;
     if (!is_ascii(string)) {
         TALLY_TRY(tally_unicode_check_cell(tally_passage_of(string), place.file));
         if (!tally_unicode_compose(string)) {
-            from_windows_1252(string);
+            transcode(string, false);
             tally_unicode_compose(string);
             *transcoded = true;
         }

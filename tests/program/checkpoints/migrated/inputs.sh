@@ -11,6 +11,12 @@ make_inputs() {
             print i ",1," (i * 7 % 5) "," (i == 50 ? 9000 : i * 37 % 23 / 4) "," (20240101 + i % 28) "," (i * 7 % 5 > 1) }' >table.csv
     head -n 13 table.csv >new.csv
 
+    # Classes that are not UTF-8, that are one number, that look missing, and a rare spelling.
+    local names=($'\x80uro' $'\xfcber' 007 7 NA ' a' Yes) i
+    echo x,y >classes.csv
+    for i in {0..279}; do echo "$((i % 7)).$((i % 10)),${names[i % 7]}"; done >>classes.csv
+    echo 6.5,yes >>classes.csv
+
     # The template has only the literals of ChatML, but writes no tags around a question.  With added_tokens.json,
     # no merge includes the letter e.
     cp -r "$compat/3/data/llama" llama
