@@ -18,7 +18,7 @@
 #include "base/declaration.h"
 #include "base/scalar.h"
 #include "comm/nodes.h"
-#include "optim/estimator/estimator.h"
+#include "optim/estimate.h"
 #include "optim/prox/prox.h"
 #include "optim/schedule/schedule.h"
 #include "parallel/attack/attack.h"

@@ -15,7 +15,7 @@
 #include "data/source.h"
 #include "model/forward_gradient.h"
 #include "model/net.h"
-#include "optim/estimator/estimator.h"
+#include "optim/estimate.h"
 #include "optim/penalty/penalty.h"
 #include "run/balance/global_batch.h"
 #include "run/config/config.h"
