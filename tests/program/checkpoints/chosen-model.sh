@@ -38,7 +38,7 @@ check() {
         fail "$name: the validation loss is not the lowest"
     near "$(field test_loss <"$name.json")" "$(loss "$name/best")" || fail "$name: the test loss is not that of best/"
     [[ $(loss "$name") == "$(loss "$name/best")" ]] || fail "$name: eval takes another model"
-    if [[ $name == server ]]; then # its checkpoints change the order of the gradients
+    if [[ $name == @(server|hogwild) ]]; then # its checkpoints change the order of the gradients
         grep -q "the best is $(printf %.4g "$(field validate_loss <unsaved.json)"), " unsaved.log || fail "$name: $(<unsaved.log)"
     else
         near "$(field test_loss <unsaved.json)" "$(field test_loss <"$name.json")" || fail "$name: another model without --output"
@@ -48,6 +48,7 @@ check() {
 check plain "${adam[@]}"
 check vote "${adam[@]:0:2}" --strategy vote --lr 0.03 --batch-size 4 --comm sim:ranks=3
 check server "${adam[@]}" --trainer server:servers=2 --comm sim:ranks=4
+check hogwild "${adam[@]}" --optimizer sgd --lr 0.3 --trainer hogwild --comm sim:ranks=3,node=3
 check rows --model mlp:hidden=32,sparse=true "${adam[@]:2}" --trainer row_server --comm sim:ranks=2
 check admm "${adam[@]:0:2}" --strategy pdadmm --comm sim:ranks=2
 check local "${adam[@]}" --mix outer:every=3 --comm sim:ranks=2
