@@ -302,14 +302,13 @@ static void render_hydra(const rendering *r)
 /* ---- srun ---- */
 
 /* The arbitrary distribution takes the host of each task.  The slots are filled in order, and again
- * if there are more ranks. */
+ * if there are more ranks.  Slurm 23.11 and later refuse --nodes beside it. */
 static void add_srun_hosts(const rendering *r, uint64_t ranks)
 {
     const host_list *hosts = &r->plan->hosts.list;
     TALLY_SCOPED_STRBUF list = {0};
-    size_t entries = 0;
 
-    for (; ranks > 0; entries++) {
+    for (size_t entries = 0; ranks > 0; entries++) {
         const size_t i = entries % hosts->count;
         const uint64_t tasks = tally_min(ranks, slots_of(r->plan, i));
 
@@ -317,7 +316,6 @@ static void add_srun_hosts(const rendering *r, uint64_t ranks)
             add_name(&list, &hosts->hosts[i]);
         ranks -= tasks;
     }
-    add_count(r, "--nodes", tally_min(entries, hosts->count));
     if (list.n) add_option(r, "--distribution arbitrary --nodelist", list.at);
 }
 

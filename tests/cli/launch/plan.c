@@ -199,7 +199,8 @@ Test(plan, automatic_placement_does_not_contradict_a_ban_on_oversubscription)
 Test(plan, srun_gets_the_host_of_each_task_and_no_remote_shell)
 {
     expect_ok(render(LAUNCHER_SRUN, "-n 4 --host " A ":2," B " train"));
-    has("--nodes 2 --distribution arbitrary --nodelist " A "," A "," B "," A " ");
+    has("--distribution arbitrary --nodelist " A "," A "," B "," A " ");
+    lacks("--nodes");
     lacks("--host");
     expect_fail(render(LAUNCHER_SRUN, "--host " A " --remote-shell rsh train"), OPTION,
                 "--remote-shell needs");
