@@ -55,6 +55,13 @@ static void keep_one_per_core(hwloc_topology_t topology, hwloc_cpuset_t cpus)
     }
 }
 
+/* Low-power cores are efficiency cores with a lower clock and no L3 cache. */
+static double speed_of_type(const char *type)
+{
+    if (strcmp(type, "IntelLowPower") == 0) return 0.3;
+    return strcmp(type, "IntelAtom") == 0 ? 0.5 : 1;
+}
+
 /* Relative to a performance core; 0 after the last kind.  Kinds that differ only in their
  * highest frequency count as alike. */
 static double speed_of_kind(hwloc_topology_t topology, unsigned kind,
@@ -70,7 +77,7 @@ static double speed_of_kind(hwloc_topology_t topology, unsigned kind,
         const double capacity = strtod(infos[i].value, NULL) / 1024;
 
         if (strcmp(infos[i].name, "CoreType") == 0)
-            return strcmp(infos[i].value, "IntelAtom") == 0 ? 0.5 : 1;
+            return speed_of_type(infos[i].value);
         if (strcmp(infos[i].name, "LinuxCapacity") == 0 && capacity > 0)
             speed = capacity;
     }

@@ -13,6 +13,7 @@ typedef struct host {
     const char *topology;
     const char *allowed, *atoms; /* lists of CPUs; NULL: all, and none */
     double quota;                /* 0: none */
+    const char *low_power;       /* a list of CPUs besides the atoms, or NULL */
 } host;
 
 /* last: the CPUs of the last rank; NULL: ranks are not bound. */
@@ -32,6 +33,13 @@ static void expect_plan(host h, size_t ranks, size_t threads, const char *last)
                       topology, cpus, 0, 1,
                       &(struct hwloc_info_s){"CoreType", "IntelAtom"}, 0) == 0);
         hwloc_bitmap_andnot(cpus, hwloc_topology_get_allowed_cpuset(topology), cpus);
+        if (h.low_power) {
+            hwloc_bitmap_list_sscanf(own, h.low_power);
+            cr_assert(hwloc_cpukinds_register(
+                          topology, own, 0, 1,
+                          &(struct hwloc_info_s){"CoreType", "IntelLowPower"}, 0) == 0);
+            hwloc_bitmap_andnot(cpus, cpus, own);
+        }
         cr_assert(hwloc_cpukinds_register(
                       topology, cpus, 1, 1,
                       &(struct hwloc_info_s){"CoreType", "IntelCore"}, 0) == 0);
@@ -94,4 +102,11 @@ Test(placement, a_quota_limits_the_threads_and_binds_nothing)
 {
     expect_plan((host){TWO_SOCKETS, .quota = 3.5}, 1, 4, NULL);
     expect_plan((host){EPYC, .quota = 20}, 1, 20, NULL);
+}
+
+Test(placement, low_power_cores_are_the_slowest)
+{
+    expect_plan(
+        (host){"package:1 [numa] core:16 pu:1", .atoms = "6-13", .low_power = "14-15"},
+        1, 14, "0-13");
 }
