@@ -47,6 +47,28 @@ done <<'END'
 0|train --output -n|^started
 END
 
+# mpirun gets standard input only if the program may read it.
+install /dev/stdin greedy <<'END'
+#!/bin/sh
+[ "$1" = --version ] && exec echo "mpirun (Open MPI) 4.1.4"
+cat >/dev/null
+END
+echo "data = libsvm:train=-" >piped.ini
+while IFS='|' read -r left words; do
+    # shellcheck disable=SC2086
+    got=$(echo line | { MPIEXEC=$work/greedy "$TALLY" launch -n 1 $words 2>err || echo failed; cat; })
+    [[ $got == "$left" ]] || fail "launch $words leaves \"$got\" of its input: $(<err)"
+done <<'END'
+line|train run.ini
+line|env tally train run.ini
+line|eval run
+line|doctor
+|predict run
+|train --data libsvm:train=-
+|train piped.ini
+|cat
+END
+
 # Without a launcher, nothing tells its options from those of train.
 mkdir plain && ln -s /usr/bin/env plain/
 expect 0 "WARNING: .*--quiet is an option" env MPIEXEC= PATH="$work/plain" "$TALLY" launch -n 1 --quiet help

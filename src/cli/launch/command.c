@@ -123,6 +123,9 @@ static tally_status describe_elastic(launch_plan *p)
 static tally_status launch(const launch_request *r, int *code)
 {
     launch_plan plan;
+
+    /* mpirun would consume the input of the caller, such as a loop of a shell. */
+    if (!request_reads_input(r)) (void)!freopen("/dev/null", "r", stdin);
     tally_status status = plan_open(&plan, r);
 
     if (!status && !plan.is_supervised) status = mistakes_check_options(&plan);

@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <fnmatch.h>
 #include <poll.h>
+#include <regex.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,6 +33,19 @@ bool word_is_option(const char *word, const char *patterns)
     word += strspn(word, "-");
     snprintf(name, sizeof name, "%.*s", (int)strcspn(word, "="), word);
     return word_matches(name, patterns);
+}
+
+bool text_matches(const char *text, const char *expression)
+{
+    regex_t compiled;
+
+    if (regcomp(&compiled, expression,
+                REG_EXTENDED | REG_ICASE | REG_NEWLINE | REG_NOSUB))
+        return false;
+    const bool matches = regexec(&compiled, text, 0, NULL, 0) == 0;
+
+    regfree(&compiled);
+    return matches;
 }
 
 const char *word_basename(const char *path)
