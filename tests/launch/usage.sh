@@ -69,6 +69,16 @@ line|doctor
 |cat
 END
 
+# mpirun needs some open files for each rank.
+install /dev/stdin limited <<'END'
+#!/bin/bash
+[ "$1" = --version ] && exec echo "mpirun (Open MPI) 4.1.4"
+echo "limit $(ulimit -Sn)" >&2
+END
+with_limits() { (ulimit -Sn 64 && ulimit -Hn 512 && MPIEXEC=$work/limited exec "$TALLY" launch "$@"); }
+expect 0 "^limit 512" with_limits -n 100 true
+expect 2 "200 ranks need about 824 open files" with_limits -n 200 true
+
 # Without a launcher, nothing tells its options from those of train.
 mkdir plain && ln -s /usr/bin/env plain/
 expect 0 "WARNING: .*--quiet is an option" env MPIEXEC= PATH="$work/plain" "$TALLY" launch -n 1 --quiet help

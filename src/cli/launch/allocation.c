@@ -173,6 +173,12 @@ static tally_status read_schedulers(allocation *a, const mpi_launcher *l)
     return TALLY_OK;
 }
 
+bool allocation_has_scheduler(void)
+{
+    return getenv("SLURM_JOB_ID") || getenv("PBS_JOBID") || getenv("LSB_JOBID") ||
+           getenv("PE_HOSTFILE");
+}
+
 /* The MPI Operator's discovery script prints bare names.  Its slotsPerWorker is in a variable, and
  * in its host file. */
 static uint64_t find_default_slots(const mpi_launcher *l)

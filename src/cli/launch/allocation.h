@@ -21,6 +21,9 @@ void allocation_close(allocation *a);
 
 bool allocation_in_slurm(void);
 
+/* Whether this is a job of a scheduler, by which mpirun may start its daemons. */
+bool allocation_has_scheduler(void);
+
 /* The number of a node in a variable such as SLURM_TASKS_PER_NODE, where "2(x3),1" is 2, 2, 2 and 1;
  * 0 if it has none. */
 uint64_t allocation_slurm_count(const char *variable, uint64_t node);

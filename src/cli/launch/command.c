@@ -19,6 +19,7 @@
 #include "cli/launch/usage/mistakes.h"
 #include "cli/launch/wrapper.h"
 #include "cli/sync/sync.h"
+#include "comm/transport/file_limit.h"
 
 #include <signal.h>
 #include <stdlib.h>
@@ -189,6 +190,8 @@ static tally_status run_launch(cli_failure *failure, int count, char *const *wor
 {
     int code = 0;
 
+    /* For mpirun, its daemons, and the supervisor and agents of an elastic job. */
+    tally_file_limit_raise(TALLY_MAX_HOST_RANKS);
     if (count == 1 && strcmp(words[0], "--agent") == 0) return elastic_agent();
     const tally_status status = dispatch((size_t)count, words, &code);
 

@@ -207,6 +207,12 @@ static void render_open_mpi(const rendering *r)
 
     if (geteuid() == 0) command_add(r->options, "--allow-run-as-root");
     add_open_mpi_binding(r);
+    /* The daemons of other hosts raise their limit of open files. */
+    if (p->has_remote && !five)
+        default_parameter(r, "opal_set_max_sys_limits", "openfiles");
+    if (p->has_remote && five &&
+        !launcher_parameter(&p->launcher, "prte_set_max_sys_limits", NULL))
+        command_add(r->variables, "PRTE_MCA_prte_set_max_sys_limits=openfiles");
     /* Version 5 holds back an incomplete line of stdout, and may then print it on stderr. */
     if (five && !request_option(p->request, "*output* xml* merge-std*"))
         add_option(r, "--output", ":raw");

@@ -3,7 +3,7 @@
  * Open MPI splits the shell's command at colons and blanks, and version 4 cuts USER@10.0.0.2 at
  * the first dot.  It does not quote the path of its daemon.  Where that matters mpirun calls a
  * proxy, `tally launch --shell`, which takes the command, the users and that path from its
- * environment. */
+ * environment.  It also raises the limit of open files for Hydra's daemon, which has no setting for that. */
 
 #include "cli/launch/shell.h"
 
@@ -18,6 +18,7 @@
 #define PROXY_COMMAND "TALLY_LAUNCH_SHELL"
 #define PROXY_LOGINS  "TALLY_LAUNCH_LOGINS"
 #define PROXY_PREFIX  "TALLY_LAUNCH_PREFIX"
+#define PROXY_HYDRA   "TALLY_LAUNCH_HYDRA"
 
 /* Open MPI takes the first that exists of alternatives such as "ssh : rsh". */
 static void add_first_alternative(command_line *c, const char *text)
@@ -134,6 +135,7 @@ void shell_proxy_variables(const remote_shell *s, const mpi_launcher *l,
     if (launcher_is_hydra(l)) {
         const hydra_names names = names_of(l);
 
+        command_add(variables, PROXY_HYDRA "=1");
         /* For ssh, Hydra would put -x before the arguments. */
         command_add(variables, "%s=rsh", names.method);
         command_add(variables, "%s=/usr/bin/env", names.program);
@@ -222,6 +224,8 @@ tally_status shell_proxy(size_t count, char *const *words)
     command_add(&command, "%s", host);
     const size_t first = command.count;
 
+    if (getenv(PROXY_HYDRA))
+        command_add(&command, "sh -c 'ulimit -Sn \"$(ulimit -Hn)\"; exec \"$@\"' sh");
     while (++at < count)
         add_remote_word(&command, words[at], variable_text(PROXY_PREFIX));
     sync_translate(&command, first);

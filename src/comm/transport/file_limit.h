@@ -5,6 +5,9 @@
 
 #include <sys/resource.h>
 
+/* A process that starts the ranks of a host, whatever their number, counts on so many peers. */
+enum { TALLY_MAX_HOST_RANKS = 8192 };
+
 /* Over TCP each peer takes a descriptor for each interface, and a server talks to all ranks.  The
  * usual soft limit of 1,024 serves only select().  tally doctor reports a hard limit that is too low. */
 static inline void tally_file_limit_raise(rlim_t peers)

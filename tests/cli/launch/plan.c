@@ -276,3 +276,15 @@ Test(plan, a_host_file_in_the_form_of_another_mpi_becomes_a_list)
     has("--hostfile");
     lacks("--host ");
 }
+
+Test(plan, the_daemons_of_other_hosts_raise_their_limit_of_open_files)
+{
+    expect_ok(render(LAUNCHER_OPEN_MPI_4, "--host " A " train"));
+    has("OMPI_MCA_opal_set_max_sys_limits=openfiles");
+    expect_ok(render(LAUNCHER_OPEN_MPI_5, "--host " A " train"));
+    has("PRTE_MCA_prte_set_max_sys_limits=openfiles");
+    expect_ok(render(LAUNCHER_HYDRA, "--host " A ":256 train"));
+    has("launch --shell");
+    expect_ok(render(LAUNCHER_HYDRA, "--host " A ":64 train"));
+    lacks("launch --shell");
+}
