@@ -13,6 +13,7 @@
 #include "base/file.h"
 #include "base/system/running_clock.h"
 #include "base/text.h"
+#include "cli/launch/credentials.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -110,6 +111,8 @@ static void compose(command_line *c, const host_table *t, const host *h)
     if (by_shell) {
         add_remote_shell(c, t, h->entry.name);
     } else if (remote) {
+        command_add(c, "env");
+        credentials_unset(&job->plan->launcher, c);
         command_add_split(
             c, "srun --overlap --nodes=1 --ntasks=1 --mpi=none --immediate=10 "
                "--job-name=tally-agent --nodelist");

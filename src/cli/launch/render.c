@@ -3,6 +3,7 @@
 #include "cli/launch/render.h"
 
 #include "base/scalar.h"
+#include "cli/launch/credentials.h"
 
 #include <inttypes.h>
 #include <net/if.h>
@@ -370,6 +371,9 @@ static bool is_replaced(const launch_plan *p, const mpirun_option *o)
     if (word_is_option(o->words[0], HOST_OPTIONS)) return p->hosts.needs_list;
     if (word_is_option(o->words[0], HOST_FILE_OPTIONS " default-hostfile"))
         return p->hosts.needs_list && p->hosts.file[0];
+    /* Hydra has no -x, and passes whatever stays in its environment. */
+    if (word_is_option(o->words[0], "x"))
+        return launcher_is_hydra(&p->launcher) && !strchr(o->value, '=');
     if (word_is_option(o->words[0], SHELL_OPTIONS)) return p->uses_proxy;
     if (word_is_option(o->words[0], "launcher bootstrap"))
         return p->uses_proxy && strcmp(o->value, "ssh") == 0;
@@ -379,12 +383,23 @@ static bool is_replaced(const launch_plan *p, const mpirun_option *o)
             word_matches(o->value, SHELL_PARAMETERS " " SHELL_ARGUMENT_PARAMETERS));
 }
 
+/* Hydra sends it to the other hosts even with -genvlist, and filters it there.  Open MPI does if a
+ * scheduler starts its daemons. */
+static bool sends_environment(const launch_plan *p)
+{
+    if (!p->has_remote || p->launcher.kind == LAUNCHER_OTHER) return false;
+    return !launcher_is_open_mpi(&p->launcher) ||
+           (allocation_has_scheduler() && !p->request->remote_shell &&
+            !p->request->sync);
+}
+
 tally_status plan_render(const launch_plan *p, command_line *command)
 {
     SCOPED_COMMAND variables = {0};
     SCOPED_COMMAND options = {0};
     const rendering r = {p, &variables, &options};
 
+    if (sends_environment(p)) credentials_unset(&p->launcher, &variables);
     command_add(&options, "%s", p->launcher.command);
     if (p->ranks) add_count(&r, "-n", p->ranks);
     if (launcher_is_open_mpi(&p->launcher))

@@ -72,6 +72,9 @@ tally_status request_check_elastic(launch_request *r);
 /* The value of the last option for mpirun that has one of the names, or NULL. */
 const char *request_option(const launch_request *r, const char *names);
 
+/* Whether an option for mpirun gives the ranks this variable. */
+bool request_sets_variable(const launch_request *r, const char *name);
+
 /* Whether the program may read standard input. */
 bool request_reads_input(const launch_request *r);
 

@@ -35,6 +35,11 @@ bool word_is_option(const char *word, const char *patterns)
     return word_matches(name, patterns);
 }
 
+bool word_assigns(const char *word, const char *name)
+{
+    return strcspn(word, "=") == strlen(name) && strncmp(word, name, strlen(name)) == 0;
+}
+
 bool text_matches(const char *text, const char *expression)
 {
     regex_t compiled;

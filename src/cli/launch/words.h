@@ -12,6 +12,9 @@ bool word_matches(const char *word, const char *patterns);
 /* word_matches for the name of an option: with one dash or two, and perhaps "=VALUE". */
 bool word_is_option(const char *word, const char *patterns);
 
+/* Whether the word is NAME or NAME=VALUE. */
+bool word_assigns(const char *word, const char *name);
+
 /* Whether a line of the text matches an extended regular expression, in any case. */
 bool text_matches(const char *text, const char *expression);
 

@@ -288,3 +288,59 @@ Test(plan, the_daemons_of_other_hosts_raise_their_limit_of_open_files)
     expect_ok(render(LAUNCHER_HYDRA, "--host " A ":64 train"));
     lacks("launch --shell");
 }
+
+static void expect_forwarded(const char *name, const char *value, bool is_forwarded)
+{
+    char option[64];
+
+    setenv(name, value, 1);
+    expect_ok(render(LAUNCHER_OPEN_MPI_4, "--host " A " train"));
+    snprintf(option, sizeof option, "-x %s ", name);
+    (is_forwarded ? has : lacks)(option);
+    snprintf(option, sizeof option, "-u %s ", name);
+    expect_ok(render(LAUNCHER_HYDRA, "--host " A " train"));
+    (is_forwarded ? lacks : has)(option);
+    unsetenv(name);
+}
+
+Test(plan, credentials_stay_here_under_any_name)
+{
+    setenv("SERVICE_API_KEY", "made-up-0123456789", 1);
+    setenv("DB_PASSWORD", "postgres", 1);
+    expect_forwarded("HF_TOKEN_2", "a", false);
+    expect_forwarded("HF_API_TOKEN_WRITE", "a", false);
+    expect_forwarded("HF_APIKEY", "a", false);
+    expect_forwarded("TALLY_S3_PASS", "a", false);
+    expect_forwarded("HF_COPY", "postgres", false);
+    expect_forwarded("HF_HEADERS", "x: made-up-0123456789", false);
+    expect_forwarded("HF_OTHER", "hf_madeupmadeupmadeupmadeupmadeupmade", false);
+    expect_forwarded("HF_ENDPOINT", "https://me:word@hub.test", false);
+    expect_forwarded("HF_ENDPOINT", "https://word@hub.test", false);
+    expect_forwarded("HF_ENDPOINT", "https://hub.test/?a=1&access_token=b", false);
+    expect_forwarded("HF_PROXY", "me:word@proxy.test:3128", false);
+    expect_forwarded("HF_ENDPOINT", "https://hub.test:8080/a?monkey=1", true);
+    expect_forwarded("HF_HOME", "/home/me@site/postgres", true);
+    expect_forwarded("HF_TOKEN_PATH", "/shared/token", true);
+    expect_forwarded("HF_HUB_DISABLE_IMPLICIT_TOKEN", "1", true);
+    expect_forwarded("TOKENIZERS_CACHE", "cache", true);
+}
+
+Test(plan, a_launcher_that_sends_its_environment_gets_only_named_credentials)
+{
+    setenv("HF_TOKEN", "made-up", 1);
+    setenv("SLURM_JWT", "own", 1);
+    expect_ok(render(LAUNCHER_HYDRA, "-n 2 train"));
+    lacks("HF_TOKEN");
+    expect_ok(render(LAUNCHER_INTEL, "--host " A " -x HF_TOKEN train"));
+    lacks("HF_TOKEN");
+    expect_ok(render(LAUNCHER_SRUN, "--host " A " --export=ALL train"));
+    lacks("HF_TOKEN");
+    setenv("SLURM_JOB_ID", "1", 1);
+    for (launcher_kind k = LAUNCHER_OPEN_MPI_4; k <= LAUNCHER_SRUN; k++) {
+        expect_ok(render(k, "--host " A " train"));
+        has("env -u HF_TOKEN ");
+        lacks("SLURM_JWT");
+    }
+    expect_ok(render(LAUNCHER_OPEN_MPI_4, "--host " A " -x HF_TOKEN train"));
+    lacks("-u ");
+}
