@@ -14,6 +14,13 @@ is "$(nested transport <tcp/manifest.json)" "pml ob1, btl tcp,self"
 "$TALLY" "${train[@]}" --comm sim:ranks=2 --output simulated >out
 is "$(nested transport <simulated/manifest.json)" none
 
+# An interface overrides the site's parameter file.
+for setting in "include = absent0" "exclude = lo"; do
+    printf '%s\n' {btl,oob}"_tcp_if_$setting" >interfaces.conf
+    OMPI_MCA_mca_base_param_files=$work/interfaces.conf MPIEXEC=${mpirun[0]} "$TALLY" launch -n 2 --interface lo \
+        --mca btl self,tcp "${train[@]}" >out 2>err || fail "a file with if_$setting: $(<err)"
+done
+
 # Virtual ranks send their rows one by one, and a run says so if that is more than the whole model.
 warnings_of_bytes() {
     "${mpirun[@]}" -n 2 "${two_hosts[@]}" "$TALLY" "${train[@]}" --model mlp:hidden=64 --ranks 8 --model.sparse "$1" 2>&1 |

@@ -33,4 +33,7 @@ bool launcher_is_hydra(const mpi_launcher *l); /* MPICH's or Intel's */
  * which blanks separate.  Unless it is NULL, value[TALLY_PATH_MOST] <- its value. */
 bool launcher_parameter(const mpi_launcher *l, const char *names, char *value);
 
+/* Whether an option or a variable sets one of them, rather than a file. */
+bool launcher_parameter_is_given(const mpi_launcher *l, const char *names);
+
 #endif

@@ -18,6 +18,10 @@
 
 static const double resolve_seconds = 5;
 
+static const char interface_parameters[] =
+    "btl_tcp_if_include btl_tcp_if_exclude oob_tcp_if_include "
+    "oob_tcp_if_exclude prte_if_include prte_if_exclude";
+
 /* The name may be an alias in ssh's configuration. */
 static bool resolve(launch_network *n, const remote_shell *shell, const char *host,
                     struct in_addr *address)
@@ -80,15 +84,18 @@ static tally_status take_interface(launch_network *n, const mpi_launcher *l,
     const char *text = l->request->interface;
     tally_interface chosen;
 
-    if (n->is_configured)
+    /* A parameter file, which may be the site's, is overridden. */
+    if (n->is_configured &&
+        (launcher_is_hydra(l) || launcher_parameter_is_given(l, interface_parameters)))
         return TALLY_FAIL(
             OPTION, "--interface %s: %s too; remove one", text,
             launcher_is_hydra(l)
                 ? "-iface or -localhost is given"
-                : "an if_include or if_exclude parameter of Open MPI is set");
+                : "an option or variable sets if_include or if_exclude for Open MPI");
     TALLY_TRY(tally_interface_find(text, &chosen));
     snprintf(n->selection, sizeof n->selection, "%s", text);
     n->is_tunnel = chosen.is_tunnel;
+    tally_network_list_others(chosen.name, n->others);
     inet_ntop(AF_INET, &chosen.address, n->address, sizeof n->address);
     for (size_t i = 0; i < count; i++) {
         if (strcmp(peers[i].route.interface.name, chosen.name) == 0) continue;
@@ -130,12 +137,7 @@ static bool is_configured(const mpi_launcher *l)
     if (launcher_is_hydra(l))
         return request_option(l->request, "iface localhost") ||
                variable_text("HYDRA_IFACE");
-    return launcher_is_open_mpi(l) &&
-           launcher_parameter(
-               l,
-               "btl_tcp_if_include btl_tcp_if_exclude oob_tcp_if_include "
-               "oob_tcp_if_exclude prte_if_include prte_if_exclude",
-               NULL);
+    return launcher_is_open_mpi(l) && launcher_parameter(l, interface_parameters, NULL);
 }
 
 tally_status network_choose(launch_network *n, const mpi_launcher *l,

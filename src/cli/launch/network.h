@@ -4,6 +4,7 @@
 #define TALLY_CLI_LAUNCH_NETWORK_H
 
 #include "cli/launch/shell.h"
+#include "comm/transport/mpi/network.h"
 
 #include <netinet/in.h>
 
@@ -11,8 +12,10 @@ enum { MAX_PEERS = 16 };
 
 /* Each text may be "". */
 typedef struct launch_network {
-    char selection[64];            /* an interface or subnet that all hosts have */
-    char address[INET_ADDRSTRLEN]; /* at which the others reach this host */
+    char selection[64]; /* an interface or subnet that all hosts have */
+    char others
+        [TALLY_INTERFACE_LIST_BYTES]; /* this host's, besides that of --interface */
+    char address[INET_ADDRSTRLEN];    /* at which the others reach this host */
     char peers[(MAX_PEERS + 1) * INET_ADDRSTRLEN]; /* for TALLY_PEERS */
     bool is_configured;      /* mpirun's own settings select the interfaces */
     bool has_remote_command; /* in ssh's configuration of a host */

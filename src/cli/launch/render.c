@@ -132,6 +132,19 @@ static bool has_domain_names(const allocation *a)
     return false;
 }
 
+/* Open MPI refuses if_include beside a file's if_exclude, even if that is overridden with nothing. */
+static void select_interface(const rendering *r, const char *prefix,
+                             const char *exclusions)
+{
+    const launch_plan *p = r->plan;
+    const bool excludes = launcher_parameter(&p->launcher, exclusions, NULL);
+    char option[64];
+
+    snprintf(option, sizeof option, "%s_if_%s", prefix,
+             excludes ? "exclude" : "include");
+    add_option(r, option, excludes ? p->network.others : p->network.selection);
+}
+
 static void add_open_mpi_network(const rendering *r, bool five)
 {
     const launch_plan *p = r->plan;
@@ -154,9 +167,9 @@ static void add_open_mpi_network(const rendering *r, bool five)
     if (p->is_placed && !p->request->is_tally)
         default_parameter(r, "btl_tcp_eager_limit", "1048576");
     if (!*selection) return;
-    add_option(r, "--mca btl_tcp_if_include", selection);
-    add_option(r, five ? "--prtemca prte_if_include" : "--mca oob_tcp_if_include",
-               selection);
+    select_interface(r, "--mca btl_tcp", "btl_tcp_if_exclude");
+    select_interface(r, five ? "--prtemca prte" : "--mca oob_tcp",
+                     "oob_tcp_if_exclude prte_if_exclude");
     if (!p->network.is_tunnel) return;
     /* RDMA would bypass the tunnel.  These override parameter files, but not options. */
     if (!getenv("OMPI_MCA_pml")) command_add(r->variables, "OMPI_MCA_pml=ob1");

@@ -1,7 +1,7 @@
 /* network.c — selects the interfaces of MPI and of PyTorch's gloo, and raises the eager limit of
  * MPICH between hosts.
  *
- *     TALLY_INTERFACE    all IP traffic is confined to it; other settings must agree
+ *     TALLY_INTERFACE    all IP traffic is confined to it; other variables must agree
  *     TALLY_PEERS        TCP follows the routes to them, unless other settings exist
  *     neither            Open MPI leaves out the bridges that lead to no other host
  *
@@ -103,15 +103,47 @@ static void turn_rdma_off(const tally_interface *tunnel)
             tunnel->name);
 }
 
+/* An alias such as eth0:1 stands for its interface. */
+void tally_network_list_others(const char *name, char list[TALLY_INTERFACE_LIST_BYTES])
+{
+    const size_t length = strcspn(name, ":");
+    size_t used =
+        (size_t)snprintf(list, TALLY_INTERFACE_LIST_BYTES, "sppp"); /* as by default */
+    struct ifaddrs *all;
+    tally_interface each;
+
+    if (getifaddrs(&all) != 0) return;
+    for (const struct ifaddrs *a = all; a; a = a->ifa_next)
+        if (tally_interface_read(a, &each) && (strcspn(each.name, ":") != length ||
+                                               strncmp(each.name, name, length) != 0))
+            tally_text_append(list, TALLY_INTERFACE_LIST_BYTES, &used, ",%s",
+                              each.name);
+    freeifaddrs(all);
+}
+
+/* Overrides the parameter files.  Open MPI refuses if_include beside if_exclude. */
+static void confine_open_mpi(const tally_interface *chosen)
+{
+    char others[TALLY_INTERFACE_LIST_BYTES];
+
+    if (tally_setting_read("btl_tcp_if_exclude", others, sizeof others)) {
+        tally_network_list_others(chosen->name, others);
+        setenv("OMPI_MCA_btl_tcp_if_exclude", others, 1);
+    } else {
+        setenv("OMPI_MCA_btl_tcp_if_include", getenv(TALLY_INTERFACE), 0);
+    }
+}
+
 static tally_status confine(const tally_interface *chosen, bool keeps_rdma,
                             bool started)
 {
     const int first = keeps_rdma ? 1 : 0;
     char value[256];
     bool was_told = tally_setting_read(open_mpi_setting, value, sizeof value) ||
-                    getenv(variables[0]);
+                    getenv(variables[0]) || getenv(TALLY_INTERFACE_ADDRESS);
 
-    TALLY_TRY(check_same(chosen, open_mpi_setting, value));
+    TALLY_TRY(check_same(chosen, open_mpi_setting,
+                         started ? value : getenv("OMPI_MCA_btl_tcp_if_include")));
     for (int k = first; k < VARIABLES; k++)
         TALLY_TRY(check_same(chosen, variables[k], getenv(variables[k])));
     if (started && !was_told && tally_launcher_count(getenv) > 1)
@@ -120,7 +152,7 @@ static tally_status confine(const tally_interface *chosen, bool keeps_rdma,
                                           "initialized MPI itself: start it with "
                                           "tally launch --interface %.64s",
                           getenv(TALLY_INTERFACE));
-    tally_setting_default(open_mpi_setting, getenv(TALLY_INTERFACE));
+    confine_open_mpi(chosen);
     for (int k = first; k < VARIABLES; k++)
         setenv(variables[k], chosen->name, 1);
     if (chosen->is_tunnel) turn_rdma_off(chosen);
@@ -204,7 +236,7 @@ tally_status tally_network_configure(bool started)
     if (chosen.name[0]) TALLY_TRY(confine(&chosen, keeps_rdma, started));
     if (started) return TALLY_OK;
     if (!chosen.name[0]) follow_routes();
-    exclude_local_bridges();
+    if (!chosen.name[0]) exclude_local_bridges();
     raise_ucx_eager_limit(keeps_rdma);
     return TALLY_OK;
 }
