@@ -73,16 +73,16 @@ for MPIEXEC in $mpiruns; do
     shows "1 cache eth0 10.77.0.1 2 cache eth0 10.77.0.1" --elastic --host-timeout 20 --max-restarts 0 \
         --host localhost:1,root@desk.example:1
     if [[ $MPIEXEC == *mpich ]]; then echo 10.77.0.2:2; else echo 10.77.0.2 slots=2; fi >workers
-    OMPI_MCA_orte_default_hostfile=workers HYDRA_HOST_FILE=workers shows "2 cache eth0 2 cache eth0"
+    OMPI_MCA_orte_default_hostfile=workers HYDRA_HOST_FILE=workers shows "2 cache lo 2 cache lo"
 done
 unset MPIEXEC
 PE_HOSTFILE=pe shows "$both"
-LSB_MCPU_HOSTS="10.77.0.2 1" shows "2 cache eth0 127.0.0.1" --elastic --host-timeout 20
+LSB_MCPU_HOSTS="10.77.0.2 1" shows "2 cache lo 127.0.0.1" --elastic --host-timeout 20
 
 # The MPI Operator's script prints no slots.
 printf '#!/bin/sh\necho 10.77.0.2\n' | install /dev/stdin discover
 echo 10.77.0.2 slots=1 >workers
-discovered=("2 cache eth0 127.0.0.1" --elastic --host-timeout 20 --host-discovery-script discover)
+discovered=("2 cache lo 127.0.0.1" --elastic --host-timeout 20 --host-discovery-script discover)
 OMPI_MCA_orte_set_default_slots=1 shows "${discovered[@]}"
 OMPI_MCA_orte_default_hostfile=workers shows "${discovered[@]}"
 

@@ -77,8 +77,8 @@ OMP_NUM_THREADS=3 makes open "-x OMP_NUM_THREADS=3" "OPENBLAS_NUM_THREADS" -n 1 
 OPENBLAS_NUM_THREADS=3 makes hydra "-genv OPENBLAS_NUM_THREADS 3" "" -n 1 train
 OMP_NUM_THREADS=3 makes open "-x OMP_NUM_THREADS=2" "=3" -n 1 -x OMP_NUM_THREADS=2 train
 makes open "$TALLY_PROGRAM eval" "" -n 1 tally eval
-makes open " ./train a" "$TALLY_PROGRAM" -n 1 ./train a
-makes open " true train" "$TALLY_PROGRAM" -n 1 true train
+makes open " ./train a" "$TALLY_PROGRAM train" -n 1 ./train a
+makes open " true train" "$TALLY_PROGRAM train" -n 1 true train
 PATH=${TALLY_PROGRAM%/*}:$PATH makes open " $TALLY_PROGRAM train" "" -n 1 train
 MPIEXEC=$work/open "$run" -n 2 2>&1 | grep -q "^tally launch: no program is given; see tally launch --help" || {
     echo "FAIL: called by tally, launch/run does not go by the name tally launch" >&2
@@ -92,8 +92,8 @@ for words in "--prtemca plm_base_verbose 0" "--pmixmca a true" "--with-ft true" 
     # shellcheck disable=SC2086
     makes open "$words $TALLY_PROGRAM train --data d" "" -n 1 $words train --data d
 done
-makes open "--new-flag /on/another/host -n 3" "" -n 1 --new-flag /on/another/host -n 3
-makes open "-n 1 *--new-flag true train" "$TALLY_PROGRAM" --np=1 --new-flag true train
+makes open "--new-flag *--rank /on/another/host -n 3" "" -n 1 --new-flag /on/another/host -n 3
+makes open "-n 1 *--new-flag *--rank true train" "$TALLY_PROGRAM train" --np=1 --new-flag true train
 makes open "--map-by=node" "--bind-to core" -n 1 --map-by=node train
 makes hydra "-hosts $two" "-bind-to" -n 1 -hosts $two train
 makes open "-n 1" "--map-by" -n 1 --prtemca rmaps_default_mapping_policy package train

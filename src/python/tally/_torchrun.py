@@ -28,6 +28,12 @@ def has_launcher() -> bool:
     return any(name in os.environ for name in _LAUNCHER_NAMES["RANK"])
 
 
+def is_one_host() -> bool:
+    """Returns whether an MPI launcher has started all ranks on this host."""
+    return any(size in os.environ and os.environ[size] == os.environ.get(local)
+               for size, local in zip(_LAUNCHER_NAMES["WORLD_SIZE"], _LAUNCHER_NAMES["LOCAL_WORLD_SIZE"]))
+
+
 def copy_from_launcher() -> None:
     """Sets the variables that the MPI launcher has under other names.  Does not start MPI."""
     for name, others in _LAUNCHER_NAMES.items():

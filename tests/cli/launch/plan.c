@@ -69,7 +69,7 @@ static void lacks(const char *part)
 Test(plan, ranks_share_the_cores)
 {
     expect_ok(render(LAUNCHER_OPEN_MPI_4, "-n 3 ./a"));
-    has("--bind-to core --map-by slot:PE=2 -x OMP_NUM_THREADS=2 ./a");
+    has("--bind-to core --map-by slot:PE=2 -x OMP_NUM_THREADS=2 /opt/tally launch --rank ./a");
     expect_ok(render(LAUNCHER_HYDRA, "train"));
     has("-n 8 -bind-to core:1");
 }

@@ -51,15 +51,6 @@ static int return_errors(void)
                : code;
 }
 
-static bool is_on_one_host(void)
-{
-    const char *here = getenv("OMPI_COMM_WORLD_LOCAL_SIZE"),
-               *hosts = getenv("SLURM_STEP_NUM_NODES");
-
-    if (here) return strtoull(here, NULL, 10) == tally_launcher_count(getenv);
-    return !tally_launcher_present(getenv) || (hosts && strcmp(hosts, "1") == 0);
-}
-
 /* Whether Open MPI's parameters ask for UCX or libfabric, other than by naming the pml. */
 static bool is_fabric_requested(void)
 {
@@ -81,7 +72,7 @@ static bool is_fabric_requested(void)
 static void skip_absent_fabrics(void)
 {
     if (tally_fabric_is_present() || is_fabric_requested()) return;
-    if (!is_on_one_host()) {
+    if (!tally_launcher_is_one_host(getenv)) {
         tally_setting_exclude("mtl", "psm,psm2");
         return;
     }

@@ -113,6 +113,15 @@ uint64_t tally_launcher_count(tally_variables get)
     return slurm_count(get);
 }
 
+bool tally_launcher_is_one_host(tally_variables get)
+{
+    uint64_t here = number(get, "OMPI_COMM_WORLD_LOCAL_SIZE");
+
+    if (!here) here = number(get, "MPI_LOCALNRANKS");
+    if (here) return here == tally_launcher_count(get);
+    return !tally_launcher_present(get) || number(get, "SLURM_STEP_NUM_NODES") == 1;
+}
+
 bool tally_launcher_rank(tally_variables get, uint64_t *rank)
 {
     const char *text = NULL;

@@ -35,6 +35,9 @@ bool tally_launcher_survives(tally_variables get);
 /* How many processes the launcher started; 0 when none says. */
 uint64_t tally_launcher_count(tally_variables get);
 
+/* Whether all processes of the job are known to run on this host. */
+bool tally_launcher_is_one_host(tally_variables get);
+
 /* Which rank this process will be; false when none says. */
 bool tally_launcher_rank(tally_variables get, uint64_t *rank);
 

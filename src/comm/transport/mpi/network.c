@@ -6,7 +6,7 @@
  *     neither            Open MPI leaves out the bridges that lead to no other host
  *
  * None of these selects MPI's transport.  Only a tunnel in TALLY_INTERFACE turns RDMA off, which
- * would bypass its encryption. */
+ * would bypass its encryption.  The ranks of a job on one host listen on the loopback, or not at all. */
 
 #include "comm/transport/mpi/network.h"
 
@@ -31,7 +31,7 @@ static const char *const variables[] = {
     "FI_SOCKETS_IFACE",   "MPIR_CVAR_NEMESIS_TCP_NETWORK_IFACE",
     "GLOO_SOCKET_IFNAME", "TP_SOCKET_IFNAME"};
 
-enum { VARIABLES = sizeof variables / sizeof *variables };
+enum { MPI_VARIABLES = 4, VARIABLES = sizeof variables / sizeof *variables };
 
 static tally_status check_same(const tally_interface *chosen, const char *setting,
                                const char *value)
@@ -214,6 +214,40 @@ static void exclude_local_bridges(void)
         setenv("OMPI_MCA_btl_tcp_if_exclude", names, 1);
 }
 
+/* Open MPI's TCP transport listens on all addresses, whichever interfaces it may use.  It stays
+ * if shared memory is turned off, or if a variable or an option names it. */
+static void exclude_tcp(void)
+{
+    char list[256], others[sizeof list] = "";
+    bool lists_shared_memory = false;
+    size_t used = 0;
+
+    tally_setting_read("btl", list, sizeof list);
+    const bool is_exclusion = !list[0] || list[0] == '^';
+
+    for (char *rest = list + (list[0] == '^'), *name; (name = strsep(&rest, ", "));) {
+        lists_shared_memory |= strcmp(name, "vader") == 0 || strcmp(name, "sm") == 0;
+        if (*name && strcmp(name, "tcp") != 0)
+            tally_text_append(others, sizeof others, &used, "%s%s", used ? "," : "",
+                              name);
+    }
+    if (is_exclusion && !lists_shared_memory) tally_setting_exclude("btl", "tcp");
+    if (!is_exclusion && lists_shared_memory) setenv("OMPI_MCA_btl", others, 0);
+}
+
+/* With a master on another address, PyTorch may join this job to others. */
+static void use_loopback(bool keeps_rdma)
+{
+    const char *master = getenv("MASTER_ADDR");
+    const bool is_alone =
+        !master || strcmp(master, "localhost") == 0 || strncmp(master, "127.", 4) == 0;
+
+    setenv(keeps_rdma ? "UCX_TLS" : variables[0], keeps_rdma ? "^tcp" : "lo", 0);
+    for (int k = 1; k < (is_alone ? VARIABLES : MPI_VARIABLES); k++)
+        setenv(variables[k], "lo", 0);
+    if (is_alone) setenv("NCCL_SOCKET_IFNAME", "lo", 0);
+}
+
 /* UCX's rendezvous takes several round trips: 148 ms instead of 31 for 128 KiB at a
  * latency of 20 ms.  Above 128 KiB the copies of an eager send slow a fast link down
  * (bench/results/systems.md).  RDMA and shared memory keep UCX's own choice. */
@@ -232,9 +266,14 @@ tally_status tally_network_configure(bool started)
 
     TALLY_TRY(tally_interface_find(getenv(TALLY_INTERFACE), &chosen));
     const bool keeps_rdma = !chosen.is_tunnel && tally_fabric_is_present();
+    const bool is_one_host = tally_launcher_is_one_host(getenv);
 
     if (chosen.name[0]) TALLY_TRY(confine(&chosen, keeps_rdma, started));
     if (started) return TALLY_OK;
+    if (is_one_host) exclude_tcp();
+    /* A launcher that Tally does not know may have started other hosts. */
+    if (is_one_host && !chosen.name[0] && tally_launcher_present(getenv))
+        use_loopback(keeps_rdma);
     if (!chosen.name[0]) follow_routes();
     if (!chosen.name[0]) exclude_local_bridges();
     raise_ucx_eager_limit(keeps_rdma);

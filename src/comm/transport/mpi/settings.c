@@ -126,7 +126,7 @@ static void set(const char *name, const char *value)
     char variable[128];
 
     snprintf(variable, sizeof variable, "OMPI_MCA_%s", name);
-    setenv(variable, value, 0);
+    setenv(variable, value, 1);
 }
 
 void tally_setting_default(const char *name, const char *value)
@@ -141,6 +141,7 @@ void tally_setting_exclude(const char *kind, const char *components)
     char current[PATH], all[PATH + 64];
 
     if (tally_setting_read(kind, current, sizeof current) && current[0] != '^') return;
+    if (strstr(current, components)) return;
     snprintf(all, sizeof all, "%s%s%s", current[0] ? current : "^",
              current[0] ? "," : "", components);
     set(kind, all);

@@ -25,6 +25,7 @@ _C10D = "torch.distributed.distributed_c10d"
 _PRIVATE = {
     "broadcast_coalesced": "torch.distributed:_broadcast_coalesced",
     "check_default_group": "torch.nn.parallel:DistributedDataParallel._check_default_group",
+    "create_store": "torch.distributed.rendezvous:_create_c10d_store",
     "current_autograd_node": "torch:_C._current_autograd_node",
     "current_function_mode": "torch.overrides:_get_current_function_mode",
     "disable_compiler": "torch:_disable_dynamo",  # unlike torch.compiler.disable, it defers a slow import

@@ -504,4 +504,5 @@ def _notify_join_context(original: Callable[..., Any], joinable: Any) -> Any:
 
 _torch_internals.patch(Join, "notify_join_context", _notify_join_context)
 _torch_internals.patch_env_rendezvous(_rendezvous)
+_torch_internals.patch_private("create_store", _store.create_for_rendezvous)
 dist.Backend.register_backend(NAME, _create, extended_api=True, devices=["cpu", "cuda"])
