@@ -67,6 +67,13 @@ const char *variable_text(const char *name)
     return value && *value ? value : NULL;
 }
 
+bool command_has_word(const command_line *list, const char *word)
+{
+    for (size_t i = 0; i < list->count; i++)
+        if (strcmp(list->words[i], word) == 0) return true;
+    return false;
+}
+
 void command_add_parsed(command_line *c, const char *text)
 {
     while (*(text += strspn(text, " \t"))) {

@@ -23,6 +23,8 @@ const char *word_basename(const char *path);
 /* The value of an environment variable, or NULL if it is empty. */
 const char *variable_text(const char *name);
 
+bool command_has_word(const command_line *list, const char *word);
+
 /* Splits at blanks as a shell does, with quotes and backslashes but without expansion. */
 void command_add_parsed(command_line *c, const char *text);
 

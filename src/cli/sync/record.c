@@ -16,13 +16,6 @@
 static const char plain[] =
     "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.";
 
-bool command_has_word(const command_line *list, const char *word)
-{
-    for (size_t i = 0; i < list->count; i++)
-        if (strcmp(list->words[i], word) == 0) return true;
-    return false;
-}
-
 tally_status sync_local_folder(const char *name, char path[TALLY_PATH_MOST])
 {
     const char *cache = variable_text("XDG_CACHE_HOME"), *home = getenv("HOME");

@@ -3,6 +3,7 @@
 #include "cli/sync/contents/exclusion.h"
 
 #include <fnmatch.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -13,15 +14,24 @@ static const char never_copied[] =
 static const char of_tools[] =
     ".hg .svn .idea .vscode .ipynb_checkpoints .*_cache .tox .nox .direnv .pixi .DS_Store ._* .*.sw?";
 static const char credential_names[] =
-    ".env .env.* .envrc .netrc _netrc .pypirc .npmrc .pgpass .boto .s3cfg .htpasswd "
+    ".env .env.* *.env .envrc .netrc _netrc .pypirc .npmrc .pgpass .boto .s3cfg .htpasswd "
     ".databrickscfg .comet.config .*secret* .*token .*credentials* .*_key .*_history "
     "kaggle.json credentials.json *_credentials.json client_secret*.json rclone.conf "
     "service[-_]account*.json secrets.toml secrets.json secrets.y*ml kubeconfig "
+    "secrets.py secrets.txt token.txt *_token.txt *[-_]key.txt password.txt "
     "id_rsa id_dsa id_ecdsa id_ed25519 id_*_sk *.p12 *.pfx *.ppk";
 static const char credential_folders[] =
     ".ssh .aws .azure .gnupg .kube .docker .kaggle";
 static const char credential_paths[] =
     "*/.ssh/* */.aws/* */.kube/* *huggingface/token */stored_tokens */.config/gcloud */.config/gh */.dvc/config.local";
+
+bool path_contains_home(const char *real)
+{
+    const char *variable = getenv("HOME");
+    char home[TALLY_PATH_MOST];
+
+    return path_is_within(variable && realpath(variable, home) ? home : "/", real);
+}
 
 /* ---- patterns ---- */
 
@@ -154,17 +164,62 @@ static tally_status ask_git(exclusion_rules *r, const char *folder)
     return TALLY_OK;
 }
 
-tally_status exclusion_enter(exclusion_rules *r, const char *folder, sync_scope scope)
+static tally_status read_git_rules(exclusion_rules *r, const char *folder)
 {
-    if (scope < SCOPE_OWN) TALLY_TRY(read_rules(&r->of_files, folder, ".tallyignore"));
-    if (scope >= SCOPE_NAMED) return TALLY_OK;
-    if (disk_has(folder, ".git")) TALLY_TRY(ask_git(r, folder));
+    if (disk_has(folder, ".git") && !command_has_word(&r->repositories, folder))
+        TALLY_TRY(ask_git(r, folder));
     for (size_t i = 0; i < r->repositories.count; i++)
         if (path_is_within(folder, r->repositories.words[i])) return TALLY_OK;
     return read_rules(&r->of_git, folder, ".gitignore");
 }
 
+/* Up to the repository, or without one up to the working directory.  A repository of the home
+ * folder is no project, and often ignores everything. */
+tally_status exclusion_approach(exclusion_rules *r, const char *folder)
+{
+    char path[TALLY_PATH_MOST], top[TALLY_PATH_MOST];
+
+    TALLY_TRY(tally_path(top, "%s", folder));
+    while (!path_contains_home(top) && !disk_has(top, ".git"))
+        path_to_parent(top);
+    if (path_contains_home(top) &&
+        (!getcwd(top, sizeof top) || path_contains_home(top) ||
+         !path_is_within(folder, top)))
+        return TALLY_OK;
+    for (const char *end = folder + strlen(top); end && *end;
+         end = strchr(end + 1, '/')) {
+        TALLY_TRY(tally_path(path, "%.*s", (int)(end - folder), folder));
+        TALLY_TRY(read_git_rules(r, path));
+    }
+    return TALLY_OK;
+}
+
+tally_status exclusion_enter(exclusion_rules *r, const char *folder, sync_scope scope)
+{
+    if (scope < SCOPE_OWN) TALLY_TRY(read_rules(&r->of_files, folder, ".tallyignore"));
+    return scope < SCOPE_NAMED ? read_git_rules(r, folder) : TALLY_OK;
+}
+
 /* ---- the decision ---- */
+
+static bool is_ignored(const exclusion_rules *r, const sync_entry *e)
+{
+    const char *rule = find_rule(&r->of_git, e);
+
+    return json_object_get(r->ignored, e->path) || (rule && *rule != '!');
+}
+
+/* A script or a link may lead into one.  The rules end at a repository inside it. */
+static bool is_in_ignored_folder(const exclusion_rules *r, const sync_entry *e)
+{
+    char path[TALLY_PATH_MOST];
+
+    snprintf(path, sizeof path, "%s", e->path);
+    while (path_to_parent(path) && !command_has_word(&r->repositories, path))
+        if (is_ignored(r, &(sync_entry){.path = path, .type = SYNC_FOLDER}))
+            return true;
+    return false;
+}
 
 static bool is_credential(const sync_entry *e)
 {
@@ -204,9 +259,8 @@ sync_exclusion exclusion_of(const exclusion_rules *r, const sync_entry *e,
     if (is_credential(e) && (!rule || strpbrk(rule, "*?["))) return EXCLUDED_CREDENTIAL;
     if (rule || scope == SCOPE_NAMED) return INCLUDED;
     if (word_matches(name, of_tools)) return EXCLUDED_TOOL;
-    rule = find_rule(&r->of_git, e);
-    if ((scope == SCOPE_PROJECT || *name == '.') &&
-        (json_object_get(r->ignored, e->path) || (rule && *rule != '!')))
+    if (scope == SCOPE_PROJECT ? is_ignored(r, e) || is_in_ignored_folder(r, e)
+                               : *name == '.' && is_ignored(r, e))
         return EXCLUDED_BY_GIT;
     return e->type == SYNC_LINK ||
                    access(e->path, e->type == SYNC_FOLDER ? R_OK | X_OK : R_OK) == 0

@@ -15,9 +15,9 @@
 /* Each copies more of a folder than the one before. */
 typedef enum sync_scope {
     SCOPE_PROJECT = 1, /* nothing that git ignores */
-    SCOPE_SCRIPT,      /* also that, unless it is hidden */
-    SCOPE_NAMED,       /* also that, and the files of editors and tools */
-    SCOPE_OWN          /* Tally or its run folder: also what the user excludes */
+    SCOPE_VISIBLE, /* also that, unless it is hidden: results, and what a pattern names */
+    SCOPE_NAMED,   /* also that, and the files of editors and tools */
+    SCOPE_OWN      /* Tally or its run folder: also what the user excludes */
 } sync_scope;
 
 typedef enum sync_exclusion {
@@ -37,8 +37,14 @@ typedef struct exclusion_rules {
     json_t *ignored;           /* the paths that it has listed */
 } exclusion_rules;
 
+/* Whether it is the home folder or one above it, which are never copied. */
+bool path_contains_home(const char *real);
+
 /* A pattern of --sync-exclude. */
 tally_status exclusion_add_option(exclusion_rules *r, const char *pattern);
+
+/* Reads git's rules in the folders above this one. */
+tally_status exclusion_approach(exclusion_rules *r, const char *folder);
 
 /* Reads the rules that a folder has for its contents. */
 tally_status exclusion_enter(exclusion_rules *r, const char *folder, sync_scope scope);

@@ -14,14 +14,6 @@
 
 enum { MAX_LINKS = 40 };
 
-bool path_contains_home(const char *real)
-{
-    const char *variable = getenv("HOME");
-    char home[TALLY_PATH_MOST];
-
-    return path_is_within(variable && realpath(variable, home) ? home : "/", real);
-}
-
 static void set_number(json_t **map, const char *path, int value)
 {
     if (!*map) *map = json_object();
@@ -165,12 +157,31 @@ tally_status file_set_add(file_set *set, const char *path, sync_scope scope)
             real);
     if (e.type == SYNC_FILE && !tally_name_ends_in(real, ".columns"))
         set->has_arrow |= tally_file_is_arrow(real);
+    if (e.type == SYNC_FOLDER && scope == SCOPE_PROJECT)
+        TALLY_TRY(exclusion_approach(&set->rules, real));
     tally_status status = include(&w, &e);
 
     for (size_t i = 0; !status && i < w.folders.count; i++)
         status = read_folder(&w, w.folders.words[i]);
     command_close(&w.folders);
     return status;
+}
+
+tally_status file_set_add_argument(file_set *set, const char *path)
+{
+    char real[TALLY_PATH_MOST];
+
+    TALLY_TRY(file_set_add(set, path, SCOPE_PROJECT));
+    if (!disk_has(path, ".")) return TALLY_OK;
+    TALLY_TRY(file_set_add_parents(set, path, real));
+    EACH_ENTRY(e, &set->manifest)
+    {
+        if (e->type != SYNC_FOLDER && path_is_within(e->path, real) &&
+            !word_matches(word_basename(e->path), ".* README* LICENSE* *.dvc") &&
+            !exclusion_of(&set->rules, e, SCOPE_PROJECT))
+            return TALLY_OK;
+    }
+    return file_set_add(set, path, SCOPE_NAMED);
 }
 
 tally_status file_set_add_optional(file_set *set, const char *real)
@@ -182,7 +193,7 @@ tally_status file_set_add_optional(file_set *set, const char *real)
     TALLY_TRY(tally_path(path, "%s", real));
     do {
         if (disk_inspect(path, &e, target) ||
-            exclusion_of(&set->rules, &e, SCOPE_SCRIPT))
+            exclusion_of(&set->rules, &e, SCOPE_VISIBLE))
             return TALLY_OK;
     } while (path_to_parent(path) && !json_object_get(set->scopes, path));
     return disk_has(real, ".") ? file_set_add_empty(set, real)

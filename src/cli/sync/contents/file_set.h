@@ -17,7 +17,11 @@ typedef struct file_set {
 /* Adds a file, or a folder with what it contains or links to. */
 tally_status file_set_add(file_set *set, const char *path, sync_scope scope);
 
-/* Adds a file or link, if it exists and neither it nor one of its folders is excluded in SCOPE_SCRIPT. */
+/* Adds what an argument of a user's program names.  A folder brings the files that git ignores only if
+ * it has no others, apart from notes such as a README: it then holds data or a model, and no code. */
+tally_status file_set_add_argument(file_set *set, const char *path);
+
+/* Adds a file or link, if it exists and neither it nor one of its folders is excluded in SCOPE_VISIBLE. */
 tally_status file_set_add_optional(file_set *set, const char *real);
 
 /* Adds only the folders and links that lead to a path, which need not exist. */
@@ -27,8 +31,5 @@ tally_status file_set_add_parents(file_set *set, const char *path,
 /* Adds a folder without its contents. */
 tally_status file_set_add_empty(file_set *set, const char *path);
 void file_set_close(file_set *set);
-
-/* Whether it is the home folder or one above it, which are never copied. */
-bool path_contains_home(const char *real);
 
 #endif

@@ -68,9 +68,8 @@ static tally_status add_input(sync_inputs *in, const char *path)
     if (!in->is_tally &&
         exclusion_of(&in->files.rules, &e, SCOPE_NAMED) == EXCLUDED_BY_USER)
         return TALLY_OK;
-    TALLY_TRY(file_set_add(&in->files, path,
-                           json_object_get(in->files.scopes, other) ? SCOPE_SCRIPT
-                                                                    : SCOPE_NAMED));
+    TALLY_TRY(in->is_tally ? file_set_add(&in->files, path, SCOPE_NAMED)
+                           : file_set_add_argument(&in->files, path));
     if (!tally_hub_model_of(path, &(tally_hub_model){0})) return TALLY_OK;
     TALLY_TRY(tally_path(other, "%s/../../refs", path));
     return tally_file_exists(other) ? file_set_add(&in->files, other, SCOPE_NAMED)
@@ -98,7 +97,7 @@ static tally_status add_matching_files(sync_inputs *in, const char *pattern)
     if (glob(pattern, 0, NULL, &matches) != 0) return TALLY_OK;
     for (size_t i = 0; i < matches.gl_pathc; i++)
         if (realpath(matches.gl_pathv[i], real) && !disk_inspect(real, &e, target) &&
-            e.type == SYNC_FILE && !exclusion_of(&in->files.rules, &e, SCOPE_SCRIPT))
+            e.type == SYNC_FILE && !exclusion_of(&in->files.rules, &e, SCOPE_VISIBLE))
             TALLY_TRY(add_input(in, matches.gl_pathv[i]));
     return TALLY_OK;
 }

@@ -29,10 +29,10 @@ static tally_status find_root(const char *start, char root[TALLY_PATH_MOST])
     return TALLY_OK;
 }
 
-static tally_status add_folder(sync_inputs *in, const char *folder, sync_scope scope)
+static tally_status add_folder(sync_inputs *in, const char *folder)
 {
     command_add(&in->project, "%s", folder);
-    return file_set_add(&in->files, folder, scope);
+    return file_set_add(&in->files, folder, SCOPE_PROJECT);
 }
 
 /* Folders of the system and installed packages are each host's own. */
@@ -62,7 +62,7 @@ static tally_status add_python_path(sync_inputs *in, const char *root)
     tally_strbuf_add_text(&list, getenv("PYTHONPATH"));
     for (char *rest = list.at, *entry; (entry = strsep(&rest, ":"));)
         if (realpath(entry, real) && is_own_code(real, root))
-            TALLY_TRY(add_folder(in, entry, SCOPE_PROJECT));
+            TALLY_TRY(add_folder(in, entry));
     return tally_strbuf_status(&list);
 }
 
@@ -77,9 +77,8 @@ tally_status sync_project_add(sync_inputs *in)
     TALLY_TRY(find_root(folder, root));
     if (!*root && can_be_project(here) && path_is_within(folder, here))
         TALLY_TRY(tally_path(root, "%s", here));
-    if (*root && strcmp(root, folder) != 0)
-        TALLY_TRY(add_folder(in, root, SCOPE_PROJECT));
-    TALLY_TRY(add_folder(in, folder, SCOPE_SCRIPT));
+    if (*root && strcmp(root, folder) != 0) TALLY_TRY(add_folder(in, root));
+    TALLY_TRY(add_folder(in, folder));
     if (in->script) TALLY_TRY(file_set_add(&in->files, in->script, SCOPE_NAMED));
     TALLY_TRY(add_python_path(in, *root ? root : folder));
     return tally_arena_check(&in->project.memory, "the project's folders");

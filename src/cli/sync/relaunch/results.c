@@ -21,7 +21,7 @@ static tally_status list_places(file_set *set, const command_line *places)
     for (size_t i = 0; i < places->count; i++)
         if (tally_file_exists(places->words[i]) &&
             !path_contains_home(places->words[i]))
-            TALLY_TRY(file_set_add(set, places->words[i], SCOPE_SCRIPT));
+            TALLY_TRY(file_set_add(set, places->words[i], SCOPE_VISIBLE));
     return TALLY_OK;
 }
 
