@@ -95,7 +95,7 @@ static tally_status take_interface(launch_network *n, const mpi_launcher *l,
     TALLY_TRY(tally_interface_find(text, &chosen));
     snprintf(n->selection, sizeof n->selection, "%s", text);
     n->is_tunnel = chosen.is_tunnel;
-    tally_network_list_others(chosen.name, n->others);
+    snprintf(n->device, sizeof n->device, "%s", chosen.name);
     inet_ntop(AF_INET, &chosen.address, n->address, sizeof n->address);
     for (size_t i = 0; i < count; i++) {
         if (strcmp(peers[i].route.interface.name, chosen.name) == 0) continue;

@@ -4,18 +4,17 @@
 #define TALLY_CLI_LAUNCH_NETWORK_H
 
 #include "cli/launch/shell.h"
-#include "comm/transport/mpi/network.h"
 
+#include <net/if.h>
 #include <netinet/in.h>
 
 enum { MAX_PEERS = 16 };
 
 /* Each text may be "". */
 typedef struct launch_network {
-    char selection[64]; /* an interface or subnet that all hosts have */
-    char others
-        [TALLY_INTERFACE_LIST_BYTES]; /* this host's, besides that of --interface */
-    char address[INET_ADDRSTRLEN];    /* at which the others reach this host */
+    char selection[64];            /* an interface or subnet that all hosts have */
+    char device[IF_NAMESIZE];      /* the interface of --interface on this host */
+    char address[INET_ADDRSTRLEN]; /* at which the others reach this host */
     char peers[(MAX_PEERS + 1) * INET_ADDRSTRLEN]; /* for TALLY_PEERS */
     bool is_configured;      /* mpirun's own settings select the interfaces */
     bool has_remote_command; /* in ssh's configuration of a host */

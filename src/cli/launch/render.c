@@ -4,6 +4,7 @@
 
 #include "base/scalar.h"
 #include "cli/launch/credentials.h"
+#include "comm/transport/mpi/network.h"
 
 #include <inttypes.h>
 #include <net/if.h>
@@ -132,17 +133,21 @@ static bool has_domain_names(const allocation *a)
     return false;
 }
 
-/* Open MPI refuses if_include beside a file's if_exclude, even if that is overridden with nothing. */
+/* Open MPI refuses if_include beside a file's if_exclude, even if that is overridden with nothing.
+ * The daemons of version 5 crash on the name of an interface that their host lacks. */
 static void select_interface(const rendering *r, const char *prefix,
                              const char *exclusions)
 {
     const launch_plan *p = r->plan;
     const bool excludes = launcher_parameter(&p->launcher, exclusions, NULL);
-    char option[64];
+    char option[64], others[TALLY_INTERFACE_LIST_BYTES];
 
     snprintf(option, sizeof option, "%s_if_%s", prefix,
              excludes ? "exclude" : "include");
-    add_option(r, option, excludes ? p->network.others : p->network.selection);
+    if (excludes)
+        tally_network_list_others(p->network.device, word_matches(prefix, "--prtemca*"),
+                                  others);
+    add_option(r, option, excludes ? others : p->network.selection);
 }
 
 static void add_open_mpi_network(const rendering *r, bool five)

@@ -350,12 +350,12 @@ Test(plan, an_interface_overrides_parameter_files_but_not_variables)
     set_file("OMPI_MCA_mca_base_param_files",
              "btl_tcp_if_include = eth9\noob_tcp_if_exclude = lo\n");
     expect_ok(render(LAUNCHER_OPEN_MPI_4, "--interface lo train"));
-    has("--mca btl_tcp_if_include lo --mca oob_tcp_if_exclude sppp");
-    lacks(",lo");
+    has("--mca btl_tcp_if_include lo --mca oob_tcp_if_exclude ");
+    lacks("exclude lo");
     set_file("OMPI_MCA_mca_base_param_files",
              "btl_tcp_if_exclude = lo\nprte_if_include = eth9\n");
     expect_ok(render(LAUNCHER_OPEN_MPI_5, "--interface lo train"));
-    has("--mca btl_tcp_if_exclude sppp");
+    has("--mca btl_tcp_if_exclude ");
     has("--prtemca prte_if_include lo");
     setenv("OMPI_MCA_oob_tcp_if_include", "eth9", 1);
     expect_fail(render(LAUNCHER_OPEN_MPI_4, "--interface lo train"), OPTION,

@@ -104,20 +104,33 @@ static void turn_rdma_off(const tally_interface *tunnel)
 }
 
 /* An alias such as eth0:1 stands for its interface. */
-void tally_network_list_others(const char *name, char list[TALLY_INTERFACE_LIST_BYTES])
+void tally_network_list_others(const char *name, bool as_subnets,
+                               char list[TALLY_INTERFACE_LIST_BYTES])
 {
     const size_t length = strcspn(name, ":");
-    size_t used =
-        (size_t)snprintf(list, TALLY_INTERFACE_LIST_BYTES, "sppp"); /* as by default */
+    char subnet[INET_ADDRSTRLEN];
+    size_t used = 0;
     struct ifaddrs *all;
+    struct sockaddr_in mask;
     tally_interface each;
 
+    /* An empty list is invalid, so these match nothing. */
+    snprintf(list, TALLY_INTERFACE_LIST_BYTES, as_subnets ? "0.0.0.0/32" : "sppp");
     if (getifaddrs(&all) != 0) return;
-    for (const struct ifaddrs *a = all; a; a = a->ifa_next)
-        if (tally_interface_read(a, &each) && (strcspn(each.name, ":") != length ||
-                                               strncmp(each.name, name, length) != 0))
-            tally_text_append(list, TALLY_INTERFACE_LIST_BYTES, &used, ",%s",
-                              each.name);
+    for (const struct ifaddrs *a = all; a; a = a->ifa_next) {
+        if (!tally_interface_read(a, &each) || (strcspn(each.name, ":") == length &&
+                                                strncmp(each.name, name, length) == 0))
+            continue;
+        memcpy(&mask, a->ifa_netmask, sizeof mask);
+        each.address.s_addr &= mask.sin_addr.s_addr;
+        tally_text_append(
+            list, TALLY_INTERFACE_LIST_BYTES, &used, "%s%s", used ? "," : "",
+            as_subnets ? inet_ntop(AF_INET, &each.address, subnet, sizeof subnet)
+                       : each.name);
+        if (as_subnets)
+            tally_text_append(list, TALLY_INTERFACE_LIST_BYTES, &used, "/%d",
+                              __builtin_popcount(mask.sin_addr.s_addr));
+    }
     freeifaddrs(all);
 }
 
@@ -127,7 +140,7 @@ static void confine_open_mpi(const tally_interface *chosen)
     char others[TALLY_INTERFACE_LIST_BYTES];
 
     if (tally_setting_read("btl_tcp_if_exclude", others, sizeof others)) {
-        tally_network_list_others(chosen->name, others);
+        tally_network_list_others(chosen->name, false, others);
         setenv("OMPI_MCA_btl_tcp_if_exclude", others, 1);
     } else {
         setenv("OMPI_MCA_btl_tcp_if_include", getenv(TALLY_INTERFACE), 0);

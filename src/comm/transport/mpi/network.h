@@ -13,7 +13,8 @@
 enum { TALLY_INTERFACE_LIST_BYTES = 2048 };
 
 /* A value for Open MPI's if_exclude that leaves only the named interface of this host. */
-void tally_network_list_others(const char *name, char list[TALLY_INTERFACE_LIST_BYTES]);
+void tally_network_list_others(const char *name, bool as_subnets,
+                               char list[TALLY_INTERFACE_LIST_BYTES]);
 
 /* Sets the environment variables that MPI_Init reads.  If the program has `started` MPI
  * itself, checks that they were set.  Returns TALLY_OPTION if this host lacks the
