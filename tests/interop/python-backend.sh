@@ -18,6 +18,8 @@ expect_failure() {
 
 with_full_exit program 3 backend/collectives || fail "collectives: $(tail -n 30 "$work/out")"
 
+(unset GLOO_SOCKET_IFNAME && program 2 backend/loopback) || fail "loopback: $(tail -n 30 "$work/out")"
+
 PYTHONPATH=$PYTHONPATH:$programs runner 2 --exchange vote --output "$work/vote" --trace "$work/trace.json" \
     --local-rank -m gpu_program learn || fail "vote: $(tail -n 30 "$work/out")"
 says "it runs on the CPU"

@@ -14,6 +14,18 @@ is "$(nested transport <tcp/manifest.json)" "pml ob1, btl tcp,self"
 "$TALLY" "${train[@]}" --comm sim:ranks=2 --output simulated >out
 is "$(nested transport <simulated/manifest.json)" none
 
+# On one host no rank opens a TCP port, unless shared memory is turned off.
+while IFS='|' read -r btl expected; do
+    echo "btl = $btl" >btl.conf
+    OMPI_MCA_mca_base_param_files=$work/btl.conf "${mpirun[@]}" -n 2 --mca btl_tcp_if_include lo "$TALLY" "${train[@]}" \
+        --output "btl-$btl" >out </dev/null
+    is "$(nested transport <"btl-$btl/manifest.json")" "pml ob1, btl $expected"
+done <<'END'
+^openib,uct|vader,self
+self,vader,tcp|vader,self
+^openib,uct,vader|tcp,self
+END
+
 # An interface overrides the site's parameter file.
 for setting in "include = absent0" "exclude = lo"; do
     printf '%s\n' {btl,oob}"_tcp_if_$setting" >interfaces.conf
