@@ -14,6 +14,7 @@
 #include "base/system/running_clock.h"
 #include "base/text.h"
 #include "cli/launch/credentials.h"
+#include "comm/transport/file_limit.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -63,6 +64,7 @@ tally_status hosts_take_list(host_table *t, const host_list *list)
         t->at[k].entry = list->hosts[i];
         t->at[k].listed = true;
     }
+    tally_file_limit_raise(t->count); /* mpirun inherits it */
     return TALLY_OK;
 }
 
