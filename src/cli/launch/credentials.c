@@ -46,6 +46,8 @@ static const char *split(const char *entry, char name[MAX_NAME_BYTES])
 
 static bool is_named_as_credential(const char *name, const char *value)
 {
+    if (word_matches(name, "*TOKENS*") && text_matches(value, "^[0-9._e]+[kmb]?$"))
+        return false;
     return text_matches(name, credential_name) && !text_matches(value, setting) &&
            !(*value == '/' &&
              (tally_file_exists(value) || word_matches(name, "*_PATH *_FILE *_DIR")));

@@ -322,6 +322,7 @@ Test(plan, credentials_stay_here_under_any_name)
     expect_forwarded("HF_HOME", "/home/me@site/postgres", true);
     expect_forwarded("HF_TOKEN_PATH", "/shared/token", true);
     expect_forwarded("HF_HUB_DISABLE_IMPLICIT_TOKEN", "1", true);
+    expect_forwarded("TORCH_MAX_TOKENS", "2000000", true);
     expect_forwarded("TOKENIZERS_CACHE", "cache", true);
 }
 
