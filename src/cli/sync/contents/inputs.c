@@ -59,7 +59,7 @@ static tally_status add_output(sync_inputs *in, const char *path)
 /* With the refs of a Hub model, the other hosts find it by its name without a network. */
 static tally_status add_input(sync_inputs *in, const char *path)
 {
-    char other[TALLY_PATH_MOST], target[TALLY_PATH_MOST];
+    char other[TALLY_PATH_MOST], target[TALLY_PATH_MOST], here[TALLY_PATH_MOST];
     sync_entry e;
 
     TALLY_TRY(file_set_add_parents(&in->files, path, other));
@@ -68,8 +68,12 @@ static tally_status add_input(sync_inputs *in, const char *path)
     if (!in->is_tally &&
         exclusion_of(&in->files.rules, &e, SCOPE_NAMED) == EXCLUDED_BY_USER)
         return TALLY_OK;
-    TALLY_TRY(in->is_tally ? file_set_add(&in->files, path, SCOPE_NAMED)
-                           : file_set_add_argument(&in->files, path));
+    /* Tally reads a folder as data, a model or a run, but the project has more than those. */
+    const bool is_whole =
+        in->is_tally && !(realpath(".", here) && path_is_within(here, other));
+
+    TALLY_TRY(is_whole ? file_set_add(&in->files, path, SCOPE_NAMED)
+                       : file_set_add_argument(&in->files, path));
     if (!tally_hub_model_of(path, &(tally_hub_model){0})) return TALLY_OK;
     TALLY_TRY(tally_path(other, "%s/../../refs", path));
     return tally_file_exists(other) ? file_set_add(&in->files, other, SCOPE_NAMED)
