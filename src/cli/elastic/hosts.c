@@ -13,7 +13,7 @@
 #include "base/file.h"
 #include "base/system/running_clock.h"
 #include "base/text.h"
-#include "cli/launch/credentials.h"
+#include "cli/launch/remote/credentials.h"
 #include "comm/transport/file_limit.h"
 
 #include <inttypes.h>

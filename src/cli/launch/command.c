@@ -14,6 +14,7 @@
 #include "cli/launch/firewall.h"
 #include "cli/launch/monitor/monitor.h"
 #include "cli/launch/monitor/signals.h"
+#include "cli/launch/remote/proxy.h"
 #include "cli/launch/render.h"
 #include "cli/launch/training.h"
 #include "cli/launch/usage/mistakes.h"

@@ -3,7 +3,7 @@
 #include "cli/launch/render.h"
 
 #include "base/scalar.h"
-#include "cli/launch/credentials.h"
+#include "cli/launch/remote/credentials.h"
 #include "comm/transport/mpi/network.h"
 
 #include <inttypes.h>

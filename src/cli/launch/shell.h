@@ -37,7 +37,4 @@ bool shell_must_quote(const mpi_launcher *l, char *prefix);
 void shell_proxy_variables(const remote_shell *s, const mpi_launcher *l,
                            const host_list *hosts, command_line *variables);
 
-/* `tally launch --shell [FLAGS] HOST COMMAND`; returns only after a failure. */
-tally_status shell_proxy(size_t count, char *const *words);
-
 #endif

@@ -6,7 +6,7 @@
  *     it has the value of such a variable, or a token with a well-known prefix
  *     it has a URL with a user, a password or a token */
 
-#include "cli/launch/credentials.h"
+#include "cli/launch/remote/credentials.h"
 
 #include <stdio.h>
 #include <string.h>

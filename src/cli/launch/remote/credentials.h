@@ -1,7 +1,7 @@
 /* credentials.h — keeps the credentials in the environment from reaching other hosts. */
 
-#ifndef TALLY_CLI_LAUNCH_CREDENTIALS_H
-#define TALLY_CLI_LAUNCH_CREDENTIALS_H
+#ifndef TALLY_CLI_LAUNCH_REMOTE_CREDENTIALS_H
+#define TALLY_CLI_LAUNCH_REMOTE_CREDENTIALS_H
 
 #include "cli/launch/launcher.h"
 
