@@ -137,13 +137,14 @@ void tally_network_list_others(const char *name, bool as_subnets,
 /* Overrides the parameter files.  Open MPI refuses if_include beside if_exclude. */
 static void confine_open_mpi(const tally_interface *chosen)
 {
+    const char *text = getenv(TALLY_INTERFACE);
     char others[TALLY_INTERFACE_LIST_BYTES];
 
     if (tally_setting_read("btl_tcp_if_exclude", others, sizeof others)) {
         tally_network_list_others(chosen->name, false, others);
         setenv("OMPI_MCA_btl_tcp_if_exclude", others, 1);
-    } else {
-        setenv("OMPI_MCA_btl_tcp_if_include", getenv(TALLY_INTERFACE), 0);
+    } else if (text) {
+        setenv("OMPI_MCA_btl_tcp_if_include", text, 0);
     }
 }
 
