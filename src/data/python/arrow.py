@@ -328,7 +328,7 @@ class Reader:
 
     @staticmethod
     def choose_typed_encoder(kind: Any) -> tuple[int, Callable] | None:
-        """The encoders of a table, where they differ from those of texts and of tables that 0.7 has stored."""
+        """The encoders of a table, where they differ from those of texts and of tables with text cells."""
         for has_type, code in ((types.is_timestamp, TIMESTAMP), (types.is_date, DATE), (types.is_time, TIME),
                                (types.is_duration, DURATION)):
             if has_type(kind):

@@ -21,9 +21,6 @@ bool tally_label_is_missing(const tally_cell *c, const tally_dialect *d, size_t 
 bool tally_labels_are_hidden(tally_row_reader *r, size_t column,
                              const tally_labels *classes);
 
-/* The markers of stored runs on texts and images. */
-#define TALLY_LEGACY_MISSING "NA+N/A+NaN+nan+?"
-
 /* Returns TALLY_OPTION if the name of the label, which may be NULL, lists several columns. */
 tally_status tally_label_check_column(const tally_dialect *d, const char *name);
 

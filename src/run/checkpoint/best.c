@@ -242,7 +242,7 @@ static tally_status note_accuracy(void *context, uint64_t step, tally_reading li
     return TALLY_OK;
 }
 
-/* Checkpoints before release 0.9 have no record, so OUT/best stands in for it. */
+/* OUT/best stands in for the record of a checkpoint that has none. */
 static tally_status recall(const tally_run *run, recalled *r)
 {
     const tally_folder *f = run->folder;

@@ -39,6 +39,13 @@ static bool has(const json_t *object, const char *key)
     return json_object_get(object, key) != NULL;
 }
 
+static bool has_source(const migration *m, const char *name)
+{
+    const char *data = tally_json_text_at(m->options, "data");
+
+    return strcspn(data, ":") == strlen(name) && strncmp(data, name, strlen(name)) == 0;
+}
+
 /* ---- options ---- */
 
 static void drop_from_spec(migration *m, json_t *object, const char *option,
@@ -97,8 +104,7 @@ static void migrate_markers(migration *m)
 /* The first runs on a graph have no schema, and those before 0.9 no "version" in it. */
 static void migrate_graph(migration *m)
 {
-    if (!m->schema &&
-        strncmp(tally_json_text_at(m->options, "data"), "graph:", 6) == 0) {
+    if (!m->schema && has_source(m, "graph")) {
         set(m, m->description, "schema", json_pack("{s:{}}", "graph"));
         m->schema = json_object_get(m->description, "schema");
     }
@@ -129,13 +135,6 @@ static void migrate_images(migration *m)
 }
 
 /* ---- tables, texts and the sample order ---- */
-
-static bool has_source(const migration *m, const char *name)
-{
-    const char *data = tally_json_text_at(m->options, "data");
-
-    return strcspn(data, ":") == strlen(name) && strncmp(data, name, strlen(name)) == 0;
-}
 
 /* Version 2 (0.8) read declared types and time zones, 3 (0.9) refused dates of an unclear order, and
  * 4 (1.0) read the names of months.  Up to 0.7, small tables had another reader, and no "input_bytes". */

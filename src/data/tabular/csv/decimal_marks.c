@@ -45,15 +45,15 @@ static evidence collect(const tally_dialect *f, const tally_csv_slot *slot,
 }
 
 /* The mark of a column that shows none, in a file that shows none; 0: it is open.  900
- * among values like 1.234 suggests thousands.  Schemas without a separator were written
- * when such values were always decimals. */
+ * among values like 1.234 suggests thousands.  A schema without a separator takes
+ * such values for decimals. */
 static char by_separator(const tally_dialect *f, const tally_profile *p,
-                         bool old_schema)
+                         bool are_decimals)
 {
     const char usual = f->separator == ';' ? ',' : '.';
 
-    if (f->separator == ',' || (old_schema && p->ambiguous == '.')) return '.';
-    return (char)(p->ambiguous == usual && (old_schema || !p->bare) ? usual : 0);
+    if (f->separator == ',' || (are_decimals && p->ambiguous == '.')) return '.';
+    return (char)(p->ambiguous == usual && (are_decimals || !p->bare) ? usual : 0);
 }
 
 /* 0: the file leaves it open. */
