@@ -9,7 +9,6 @@
 #include "base/system/space.h"
 #include "base/text.h"
 #include "data/blocks/cache.h"
-#include "run/checkpoint/rewind/location.h"
 #include "tools/console/arguments.h"
 #include "tools/console/command.h"
 #include "tools/console/help.h"
@@ -92,8 +91,6 @@ static tally_status write_file(const job *j, tally_inference *model)
 {
     const tally_inference_info *info = tally_inference_get_info(model);
 
-    TALLY_TRY(location_check_file(j->request.path, model->description));
-    TALLY_TRY(location_check_option(j->request.path, "start", j->model));
     print_warning(model);
     tally_cache_enable_eviction();
     tally_status status = export_model(model, &j->request);

@@ -15,7 +15,7 @@
 #include "model/net.h"
 #include "model/tuning/tuning.h"
 #include "run/checkpoint/description.h"
-#include "run/checkpoint/rewind/location.h"
+#include "run/checkpoint/outputs.h"
 #include "run/config/config.h"
 #include "run/weights/import.h"
 #include "tools/console/command.h"
@@ -73,8 +73,8 @@ static tally_status resolve(void *context, tally_run *run)
     json_auto_t *description = NULL;
 
     if (tally_description_find(&description, j->weights)) tally_error_clear();
-    TALLY_TRY(location_check_file(j->output, description));
-    TALLY_TRY(location_check_option(j->output, "start", j->weights));
+    TALLY_TRY(outputs_check(j->output, description));
+    TALLY_TRY(outputs_check_option(j->output, "start", j->weights));
     run->like = j->weights;
     TALLY_TRY(cli_saved_read(run, j->weights, true, inherits));
     if (all_samples && j->split == TALLY_TRAIN)

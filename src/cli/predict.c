@@ -14,7 +14,7 @@
 #include "base/text.h"
 #include "data/io/file_name.h"
 #include "model/model.h"
-#include "run/checkpoint/rewind/location.h"
+#include "run/checkpoint/outputs.h"
 #include "run/config/names.h"
 #include "tools/console/arguments.h"
 #include "tools/console/command.h"
@@ -191,7 +191,12 @@ static tally_status open_input(const job *j, predictor *k)
     const tally_inference_origin origin = {j->run, j->like, j->model, j->data};
 
     TALLY_TRY(tally_inference_describe(&k->model, &origin));
-    TALLY_TRY(location_check_file(j->out, NULL)); /* before the input's own errors */
+    TALLY_TRY(outputs_check(j->out, k->model->description));
+    TALLY_TRY(outputs_check_value(j->out, k->model->path));
+    for (size_t i = 0; i < j->count; i++)
+        TALLY_TRY(outputs_check_value(j->out, j->files[i]));
+    for (size_t i = 0; i < j->option_count; i++)
+        TALLY_TRY(outputs_check_value(j->out, j->options[i].value));
     const json_t *schema = k->model->schema;
     TALLY_SCOPED char *text = schema ? json_dumps(schema, JSON_COMPACT) : NULL;
     if (schema && !text) return TALLY_FAIL(MEMORY, "no memory for a schema");
@@ -204,7 +209,6 @@ static tally_status open_input(const job *j, predictor *k)
                                      .read = j->read,
                                      .options = j->options,
                                      .option_count = j->option_count,
-                                     .output = j->out,
                                      .run = j->run,
                                      .training_data = k->model->run.options->data,
                                      .schema = schema,
@@ -397,7 +401,8 @@ static tally_status finish(const job *j, predictor *k)
 static tally_status open_predictor(const job *j, predictor *k)
 {
     TALLY_TRY(open_input(j, k));
-    TALLY_TRY(location_check_file(j->out, k->model->description));
+    for (size_t i = 0; i < k->input.files.count; i++)
+        TALLY_TRY(outputs_check_value(j->out, k->input.files.path[i]));
     TALLY_TRY(load_model(k));
     k->writer = (predict_writer){
         .path = j->out,

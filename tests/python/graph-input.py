@@ -230,7 +230,7 @@ class Graphs(unittest.TestCase):
         self.assertEqual(list(json.loads(output(f"predict {words} --format jsonl").split()[0])), [*columns, "node"])
         for name in "nodes.csv", "./edges.csv":
             refused = run(f"predict written -o {name}")
-            self.assertEqual((refused.returncode, "is a file of the graph" in refused.stderr), (2, True))
+            self.assertEqual((refused.returncode, "the run reads" in refused.stderr), (3, True))
         Path("none.csv").write_text("source,target\n")
         self.assertIn("has no edge", run("predict written --edges none.csv --quiet").stderr)
 

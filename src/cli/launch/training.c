@@ -5,6 +5,7 @@
 #include "base/spec/pairs.h"
 #include "comm/network.h"
 #include "run/auto/options.h"
+#include "run/checkpoint/outputs.h"
 #include "run/checkpoint/rewind/resume_point.h"
 #include "run/config/config.h"
 #include "run/config/validation.h"
@@ -16,6 +17,7 @@
 #include "tools/console/plugin/flag.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 tally_status training_read(const launch_request *r, cli_run_file *file,
                            training_flags *flags, tally_run *request)
@@ -147,6 +149,26 @@ static tally_status check_words(const launch_request *r)
     return TALLY_OK;
 }
 
+/* The ranks check their outputs against all other inputs. */
+static tally_status protect_host_files(const launch_request *r)
+{
+    for (size_t i = 1; i < r->program.count; i++) {
+        const char *word = r->program.words[i], *output = strrchr(word, '=');
+
+        if (word_matches(r->program.words[i - 1],
+                         "-o --out --output --html --trace --*.record"))
+            output = word;
+        else if (word_matches(word,
+                              "--out=* --output=* --html=* --trace=* *[.:,]record=*"))
+            output++;
+        else
+            continue;
+        TALLY_TRY(outputs_check_value(output, request_option(r, HOST_FILE_OPTIONS)));
+        TALLY_TRY(outputs_check_value(output, r->discovery_script));
+    }
+    return TALLY_OK;
+}
+
 tally_status training_check(const launch_plan *p)
 {
     const launch_request *r = p->request;
@@ -154,6 +176,7 @@ tally_status training_check(const launch_plan *p)
     tally_run request = {0};
     json_auto_t *description = NULL;
 
+    TALLY_TRY(protect_host_files(r));
     if (!r->is_tally || !r->train_index) return TALLY_OK;
     if (!p->has_remote) return check_words(r);
     if (training_resolve(p, NULL, &request, &description))

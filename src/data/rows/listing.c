@@ -5,6 +5,7 @@
 #include "base/allocation.h"
 #include "base/file.h"
 #include "data/files/record.h"
+#include "data/files/results.h"
 #include "data/files/split_words.h"
 #include "data/io/file_name.h"
 #include "data/io/stream.h"
@@ -156,7 +157,9 @@ static tally_status list_entry(tally_listing *l, const char *folder, const char 
                          folder[strlen(folder) - 1] == '/' ? "" : "/", name));
     const int error = stat(path, &facts) == 0 ? 0 : errno;
 
-    if (!error && S_ISDIR(facts.st_mode)) return list_folder(l, path, root, depth + 1);
+    if (!error && S_ISDIR(facts.st_mode))
+        return tally_folder_has_results(path) ? TALLY_OK
+                                              : list_folder(l, path, root, depth + 1);
     tally_file_list *to = is_shard(l, path, name)                           ? &l->shards
                           : !l->extensions && tally_name_is_of(name, texts) ? &l->texts
                                                                             : NULL;
@@ -188,13 +191,15 @@ static tally_status list_folder(tally_listing *l, const char *folder, size_t roo
         TALLY_TRY(list_entry(l, folder, json_string_value(json_array_get(current, i)),
                              root, depth));
     if (current) return TALLY_OK;
+    const bool has_results = depth == 0 && tally_folder_has_results(folder);
     DIR *entries = opendir(folder);
 
     if (!entries)
         return TALLY_FAIL(FILE, "cannot open %s: %s", folder, strerror(errno));
     for (const struct dirent *e;
          !status && !(l->is_probe && l->has_image) && (e = readdir(entries)) != NULL;)
-        if (!is_skipped(e->d_name))
+        if (!is_skipped(e->d_name) &&
+            !(has_results && tally_name_is_of_results(e->d_name)))
             status = list_entry(l, folder, e->d_name, root, depth);
     closedir(entries);
     return status;

@@ -22,7 +22,7 @@
 #include "comm/monitor/trace.h"
 #include "comm/monitor/trail.h"
 #include "comm/progress.h"
-#include "run/checkpoint/rewind/location.h"
+#include "run/checkpoint/outputs.h"
 #include "run/config/config.h"
 #include "run/metrics/chrome.h"
 
@@ -72,7 +72,7 @@ static tally_status try_file(const char *path, char fresh[TALLY_PATH_MOST])
 
     if (stat(path, &facts) == 0 && !S_ISREG(facts.st_mode))
         return TALLY_FAIL(FILE, "trace=%s exists and is not a regular file", path);
-    TALLY_TRY(location_check_file(path, NULL));
+    TALLY_TRY(outputs_check(path, NULL));
     TALLY_TRY(tally_path(fresh, "%s.partial", path));
     tally_status status = tally_file_create(&file, fresh);
     tally_file_close(&file);

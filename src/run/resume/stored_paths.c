@@ -1,4 +1,4 @@
-/* stored_paths.c — the paths that a run reads: seen from another directory, and protected from outputs.
+/* stored_paths.c — the paths that a run reads: listed, and seen from another directory.
  *
  * The working directory comes first, since a project may have been copied with its data. */
 
@@ -98,46 +98,24 @@ static tally_status resolve(json_t *options, const char *directory, const char *
                : TALLY_FAIL(MEMORY, "no memory for the path %s", path);
 }
 
-/* parts: the pattern of the names that are read, if the input is a folder. */
-static bool is_read(const char *output, const char *input, const char *parts)
-{
-    char above[TALLY_PATH_MOST];
+typedef struct visitor {
+    stored_paths_visitor call;
+    const void *context;
+} visitor;
 
-    for (const char *name = output; name; name = strchr(name + 1, '/')) {
-        snprintf(above, sizeof above, "%.*s%s", (int)(name - output), output,
-                 name == output ? "." : "/");
-        if (!fnmatch(parts, name + (*name == '/'), FNM_EXTMATCH) &&
-            tally_is_same_file(above, input))
-            return true;
-    }
-    return tally_is_same_file(output, input);
-}
-
-static tally_status protect(const char *output, const char *option, const char *key,
-                            tally_substring value)
+static tally_status report(const visitor *v, const char *option, const char *key,
+                           tally_substring value)
 {
-    const char *parts =
-        !key || strcmp(option, "data") != 0
-            ? "@(?(adapter_)model?(-*-of-*).safetensors*|?(*_)config.json|tokenizer.*)"
-        : strcmp(key, "dir") == 0 ? "*-ubyte*"
-                                  : "*.@([ct]sv|?(nd)json?(l)|txt|md)";
-    __attribute__((cleanup(globfree))) glob_t matches = {0};
     char path[TALLY_PATH_MOST];
 
     TALLY_TRY(tally_path(path, "%.*s", (int)value.length, value.at));
-    bool found = !is_name(key, value, path) && is_read(output, path, parts);
-
-    if (strpbrk(path, "*?[") && glob(path, GLOB_NOSORT, NULL, &matches) == 0)
-        for (size_t i = 0; !found && i < matches.gl_pathc; i++)
-            found = is_read(output, matches.gl_pathv[i], parts);
-    if (!found) return TALLY_OK;
-    return TALLY_FAIL(FILE, "cannot write %s: the run reads %s; choose another name",
-                      output, path);
+    return is_name(key, value, path) ? TALLY_OK
+                                     : v->call(v->context, option, key, path);
 }
 
-/* Protects each path from the output; without one, resolves it. */
+/* Reports each path to the visitor; without one, resolves it. */
 static tally_status visit(const json_t *description, const char *directory,
-                          const char *output)
+                          const visitor *v)
 {
     json_t *options = json_object_get(description, "options");
     char key[TALLY_FLAG_MOST];
@@ -155,8 +133,8 @@ static tally_status visit(const json_t *description, const char *directory,
                                             : (tally_substring){stored, strlen(stored)};
 
             if (value.length)
-                TALLY_TRY(output ? protect(output, p->option, k, value)
-                                 : resolve(options, directory, p->option, k, value));
+                TALLY_TRY(v ? report(v, p->option, k, value)
+                            : resolve(options, directory, p->option, k, value));
         }
     }
     return TALLY_OK;
@@ -172,7 +150,8 @@ tally_status stored_paths_resolve(json_t *description)
     return visit(description, directory, NULL);
 }
 
-tally_status stored_paths_protect(const json_t *description, const char *output)
+tally_status stored_paths_visit(const json_t *description, stored_paths_visitor call,
+                                const void *context)
 {
-    return visit(description, NULL, output);
+    return visit(description, NULL, &(visitor){call, context});
 }

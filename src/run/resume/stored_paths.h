@@ -1,4 +1,4 @@
-/* stored_paths.h — the paths that a run reads: seen from another directory, and protected from outputs.  Local. */
+/* stored_paths.h — the paths that a run reads: listed, and seen from another directory.  Local. */
 
 #ifndef TALLY_RUN_RESUME_STORED_PATHS_H
 #define TALLY_RUN_RESUME_STORED_PATHS_H
@@ -13,7 +13,12 @@ void stored_paths_record(json_t *description);
 /* Makes a path in the options absolute if only the recorded directory has it. */
 tally_status stored_paths_resolve(json_t *description);
 
-/* Returns TALLY_FILE if writing the existing file `output` would replace one of those inputs. */
-tally_status stored_paths_protect(const json_t *description, const char *output);
+/* key is NULL if the option itself is the path. */
+typedef tally_status (*stored_paths_visitor)(const void *context, const char *option,
+                                             const char *key, char *path);
+
+/* Calls the visitor for each path in the options, until a call fails. */
+tally_status stored_paths_visit(const json_t *description, stored_paths_visitor call,
+                                const void *context);
 
 #endif

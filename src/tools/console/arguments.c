@@ -9,10 +9,12 @@
 
 #include "tools/console/arguments.h"
 
+#include "base/file.h"
 #include "base/option.h"
+#include "base/spec/pairs.h"
 #include "base/text.h"
 #include "data/io/stream.h"
-#include "run/checkpoint/rewind/location.h"
+#include "run/checkpoint/outputs.h"
 #include "run/config/config.h"
 #include "run/config/names.h"
 #include "run/config/precedence.h"
@@ -393,19 +395,48 @@ static tally_status read_file_argument(const char *path, cli_run_file *kept,
                       cause);
 }
 
-/* A command's own outputs against what it is given, and those of a run against the run file, which may be NULL. */
-static tally_status check_outputs(const cli_flag *flags, const settings *s,
-                                  const char *file)
+/* What a command line has given.  The settings and the run file may be NULL. */
+typedef struct given_values {
+    const cli_flag *flags;
+    const settings *settings;
+    const char *file;
+} given_values;
+
+static tally_status check_output(const given_values *c, const char *output)
 {
-    for (const setting *x = s ? s->at : NULL; x && x < s->at + s->count; x++) {
-        if (tally_config_field_is_of(x->name, "trace") || strstr(x->name, ".record"))
-            TALLY_TRY(location_check_option(x->value, "start", file));
-        for (const cli_flag *f = flags; f->name; f++)
-            if (f->text && tally_config_field_is_of(f->name, "html plots")) {
-                TALLY_TRY(location_check_option(*f->text, x->name, x->value));
-                TALLY_TRY(location_check_option(*f->text, "start", file));
-            }
+    for (size_t i = 0; c->settings && i < c->settings->count; i++) {
+        const setting *x = &c->settings->at[i];
+
+        if (!outputs_has_option(x->name))
+            TALLY_TRY(outputs_check_option(output, x->name, x->value));
     }
+    for (const cli_flag *f = c->flags; f->name; f++)
+        for (size_t i = 0; f->text && (i == 0 || i < f->most); i++)
+            if (!outputs_has_option(f->name))
+                TALLY_TRY(outputs_check_value(output, f->text[i]));
+    TALLY_TRY(outputs_check_value(output, c->file));
+    return outputs_check_value(output, "/dev/stdin");
+}
+
+/* A command that reads a stored run also checks its outputs against that. */
+static tally_status check_outputs(const given_values *c)
+{
+    char record[TALLY_PATH_MOST];
+
+    for (size_t i = 0; c->settings && i < c->settings->count; i++) {
+        const setting *x = &c->settings->at[i];
+
+        if (outputs_has_option(x->name)) TALLY_TRY(check_output(c, x->value));
+        if (strcmp(x->name, "trainer") != 0) continue;
+        const tally_substring key = tally_spec_value(NULL, x->value, "record");
+
+        if (!key.length) continue;
+        TALLY_TRY(tally_path(record, "%.*s", (int)key.length, key.at));
+        TALLY_TRY(check_output(c, record));
+    }
+    for (const cli_flag *f = c->flags; f->name; f++)
+        if (f->text && outputs_has_option(f->name))
+            TALLY_TRY(check_output(c, *f->text));
     return TALLY_OK;
 }
 
@@ -434,7 +465,7 @@ tally_status cli_arguments_read(const cli_grammar *grammar, int count,
             file = words[i];
         }
     }
-    return check_outputs(grammar->flags, run->config, file);
+    return check_outputs(&(given_values){grammar->flags, run->config, file});
 }
 
 tally_status cli_arguments_read_own(
@@ -455,5 +486,5 @@ tally_status cli_arguments_read_own(
         TALLY_TRY(flag ? read_flag(flag, name, true, count, words, &i)
                        : other(job, words[i]));
     }
-    return TALLY_OK;
+    return check_outputs(&(given_values){.flags = flags});
 }

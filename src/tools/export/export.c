@@ -14,6 +14,7 @@
 #include "model/pretrained/pretrained.h"
 #include "model/tuning/tuning.h"
 #include "run/checkpoint/checked_json.h"
+#include "run/checkpoint/outputs.h"
 #include "run/checkpoint/rewind/location.h"
 #include "run/weights/torch.h"
 #include "tools/export/columns.h"
@@ -179,7 +180,10 @@ static tally_status export_file(tally_inference *model, const export_request *r)
 tally_status export_model(tally_inference *model, const export_request *r)
 {
     model->warning[0] = '\0';
-    TALLY_TRY(location_check_option(r->path, "model", model->run.options->model));
+    TALLY_TRY(outputs_check(r->path, model->description));
+    TALLY_TRY(outputs_check_value(r->path, model->path));
+    TALLY_TRY(outputs_check_option(r->path, "model", model->run.options->model));
+    TALLY_TRY(outputs_check_option(r->path, "adapter", model->run.options->adapter));
     tally_status status = r->format >= EXPORT_GGUF ? export_language_model(model, r)
                                                    : export_file(model, r);
     const char *precision = model->run.options->compute;

@@ -1,6 +1,5 @@
 /* files.c — the files that the input of `tally predict` stands for. */
 
-#include "base/system/directory.h"
 #include "base/text.h"
 #include "data/files/record.h"
 #include "tools/predict/input.h"
@@ -12,7 +11,7 @@
 #include <xxhash.h>
 
 tally_status predict_input_list(predict_input *r, const char *path,
-                                const char *extensions, const char *output)
+                                const char *extensions)
 {
     __attribute__((cleanup(tally_example_files_close))) tally_example_files f = {0};
     size_t used = strlen(r->omissions);
@@ -25,15 +24,8 @@ tally_status predict_input_list(predict_input *r, const char *path,
     const tally_split split = f.of[TALLY_TEST].count ? TALLY_TEST : TALLY_TRAIN;
     const tally_file_list *l = &f.of[split];
 
-    for (size_t i = 0; i < l->count; i++) {
-        if (output && strcmp(l->path[i], path) != 0 &&
-            tally_is_same_file(output, l->path[i]))
-            return TALLY_FAIL(
-                OPTION,
-                "the output %s is one of the parts of %s; write it to another folder",
-                output, path);
+    for (size_t i = 0; i < l->count; i++)
         TALLY_TRY(tally_file_list_add(&r->files, l->path[i]));
-    }
     if (!*r->files.partitions)
         memcpy(r->files.partitions, l->partitions, sizeof l->partitions);
     if (split == TALLY_TEST || f.of[TALLY_VALIDATE].count)
@@ -54,9 +46,9 @@ tally_status predict_input_list(predict_input *r, const char *path,
 tally_status predict_input_list_rows(predict_input *r, const predict_request *a,
                                      const char *path)
 {
-    if (!a->count) TALLY_TRY(predict_input_list(r, path, NULL, a->output));
+    if (!a->count) TALLY_TRY(predict_input_list(r, path, NULL));
     for (size_t i = 0; i < a->count; i++)
-        TALLY_TRY(predict_input_list(r, a->files[i], NULL, a->output));
+        TALLY_TRY(predict_input_list(r, a->files[i], NULL));
     r->parts = r->files.count;
     return TALLY_OK;
 }

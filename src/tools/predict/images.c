@@ -93,7 +93,7 @@ static tally_status add_shards(predict_input *r, const char *path,
 {
     size_t i = r->files.count;
 
-    TALLY_TRY(predict_input_list(r, path, extensions, NULL));
+    TALLY_TRY(predict_input_list(r, path, extensions));
     for (; i < r->files.count; i++)
         TALLY_TRY(add_part(r, (part){i, i + 1, .is_shard = true}));
     return TALLY_OK;

@@ -28,7 +28,6 @@ typedef struct predict_request {
     size_t count;
     const predict_option *options;
     size_t option_count;
-    const char *output;        /* is not read as a part; may be NULL */
     const char *run;           /* for error messages */
     const char *training_data; /* the data of that run, as --data has it */
     const json_t *schema;      /* of that data; NULL: the run has none */
@@ -80,7 +79,7 @@ tally_status predict_input_open(predict_input *r, const predict_request *a);
 /* Appends to r->files the parts in a file, a pattern or a folder: its test split, or else its
  * training split.  extensions: of the parts; NULL: rows or arrays. */
 tally_status predict_input_list(predict_input *r, const char *path,
-                                const char *extensions, const char *output);
+                                const char *extensions);
 
 /* Lists the files of the request, or else those of `path`, with one part for each. */
 tally_status predict_input_list_rows(predict_input *r, const predict_request *a,

@@ -4,7 +4,6 @@
  *     --data SPEC         the test nodes, numbered as the samples of any source; the ID comes last */
 
 #include "base/option.h"
-#include "base/system/directory.h"
 #include "data/files/record.h"
 #include "data/graph/graph.h"
 #include "data/json.h"
@@ -54,7 +53,6 @@ static void close(predict_input *r)
 static tally_status open_source(tally_source *s, const predict_request *a)
 {
     const tally_about *about;
-    char text[TALLY_OPTION_TEXT_MOST];
     void *options;
 
     if (a->count > 1)
@@ -70,13 +68,6 @@ static tally_status open_source(tally_source *s, const predict_request *a)
 
     if (!a->data) tally_graph_select_all_nodes(options);
     if (!status) status = predict_read_options(a, about, options);
-    for (int i = 0; !status && a->output && i < 2; i++)
-        if (tally_is_same_file(
-                a->output,
-                tally_options_get(about, options, i ? "edges" : "file", text)))
-            status =
-                TALLY_FAIL(OPTION, "%s is a file of the graph; choose another --output",
-                           a->output);
     if (!status)
         return tally_source_answer(s, about, options, a->schema ? a->schema_text : "");
     tally_options_close(about, options);

@@ -17,7 +17,7 @@
 
 #include "base/file.h"
 #include "data/io/file_name.h"
-#include "run/checkpoint/rewind/location.h"
+#include "run/checkpoint/outputs.h"
 #include "tools/report/annotations.h"
 #include "tools/report/events.h"
 #include "tools/report/page.h"
@@ -248,8 +248,8 @@ static tally_status write_report(report_job *j, report_page *p)
     if (j->out) TALLY_TRY(check_place(j));
     TALLY_TRY(read_runs(j, p));
     for (size_t i = 0; i < p->count; i++) {
-        TALLY_TRY(location_check_file(j->out, p->runs[i].manifest));
-        TALLY_TRY(location_check_file(p->files.path, p->runs[i].manifest));
+        TALLY_TRY(outputs_check(j->out, p->runs[i].manifest));
+        TALLY_TRY(outputs_check(p->files.path, p->runs[i].manifest));
     }
     label_runs(p);
     report_annotate_runs(p);

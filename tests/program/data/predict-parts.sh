@@ -32,7 +32,7 @@ expect 0 "$summary" "$TALLY" predict run parts && same wanted
 expect 0 "$summary" "$TALLY" predict run parts/*/*.csv && same wanted
 within 1e-5 "$(ranks 2 eval run --test-data parts --threads 1 --json | field loss)" \
     "$("$TALLY" eval run --test-data whole.csv --json | field loss)" || fail "eval of the parts"
-expect 2 "is one of the parts" "$TALLY" predict run parts -o parts/town=0x/part-0.csv
+expect 3 "the run reads" "$TALLY" predict run parts -o parts/town=0x/part-0.csv
 sed 's/$/,x/' whole.csv >wider.csv
 expect 4 "wider.csv has columns that the first file lacks" "$TALLY" predict run whole.csv wider.csv
 

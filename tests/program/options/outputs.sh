@@ -44,6 +44,29 @@ keeps run.ini train run.ini --trace run.ini
 cd elsewhere && keeps ../table.csv predict ../run ../new.csv -o ../table.csv
 cd "$work" || exit 1
 
+keeps new.csv predict run new.csv -o new.csv
+ln new.csv hard.csv
+keeps new.csv predict run hard.csv -o new.csv
+# shellcheck disable=SC2094
+keeps new.csv predict run - -o new.csv <new.csv
+keeps start.safetensors export start.safetensors -o start.safetensors
+keeps vector.safetensors hvp run --vector vector.safetensors -o vector.safetensors
+echo localhost >hosts
+keeps hosts launch --hostfile hosts --dry-run train --data digits --trace hosts
+printf 'dense out=4\nrelu\ndense\n' >layers
+mkdir links && cp table.csv target.csv && ln -s ../target.csv links/a.csv
+works train run.ini --data links --label y --model file:path=layers --threads 1 --output layered
+keeps layers train --data digits --model file:path=layers --trace layers
+for name in layers run.ini; do keeps $name report layered --format markdown -o $name; done
+keeps target.csv predict layered new.csv -o target.csv
+expect 3 "needs that file" "$TALLY" predict run new.csv --format jsonl -o run/verdict.json
+
+# A run inside the data is not data.
+for output in parts/run parts/again parts parts/last; do
+    "$TALLY" train --data parts --label y --steps 2 --threads 1 --output $output 2>err || fail "$output: $(<err)"
+    grep -q "120 rows" err || fail "before $output: $(<err)"
+done
+
 # A plot replaces only a plot.
 keeps new.csv report run --plots new.csv
 works report run --plots figures

@@ -13,6 +13,7 @@
 #include "base/allocation.h"
 #include "base/file.h"
 #include "data/blocks/store.h"
+#include "data/files/results.h"
 #include "data/image/folder/unread.h"
 #include "data/tabular/csv/cells.h"
 
@@ -156,7 +157,9 @@ static tally_status visit_folder(tally_image_list *l, FTS *tree, FTSENT *entry,
                                  place *at)
 {
     if (entry->fts_level == 0) return TALLY_OK;
-    if (at->part == TALLY_NO_SPLIT)
+    if (tally_folder_has_results(entry->fts_path))
+        fts_set(tree, entry, FTS_SKIP);
+    else if (at->part == TALLY_NO_SPLIT)
         visit_folder_beside(l, tree, entry, at->layout);
     else if (tally_name_is_hidden(entry->fts_name))
         skip_folder(l, tree, entry);

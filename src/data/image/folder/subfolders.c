@@ -4,6 +4,7 @@
 
 #include "base/file.h"
 #include "data/compare.h"
+#include "data/files/results.h"
 #include "data/image/decode/decode.h"
 #include "data/image/folder/names.h"
 
@@ -35,6 +36,9 @@ static bool add_entry(tally_subfolders *l, const char *path, DIR *folder,
             l->has_image = tally_image_is_file(file);
         return true;
     }
+    if (!tally_path(file, "%s/%s", path, entry->d_name) &&
+        tally_folder_has_results(file))
+        return true;
     char **grown = realloc(l->name, (l->count + 1) * sizeof *grown);
 
     if (grown) l->name = grown;

@@ -5,7 +5,6 @@
 #include "base/allocation.h"
 #include "base/system/directory.h"
 #include "run/checkpoint/checkpoint.h"
-#include "run/resume/stored_paths.h"
 
 #include <fnmatch.h>
 #include <stdlib.h>
@@ -149,41 +148,4 @@ tally_status location_check_folder(const char *path)
     if (!obstacle || status) return status;
     return TALLY_FAIL(FILE, "%s %s; nothing was written: choose another --output", path,
                       obstacle);
-}
-
-static bool is_needed(const char *folder, const char *name, tally_status *status)
-{
-    static const char *const of_run[] = {"manifest.json", "metrics.jsonl",
-                                         "elastic.json", "reference.safetensors",
-                                         "lock"};
-    TALLY_SCOPED_MANIFEST m = {0};
-
-    if (location_is_checkpoint(folder, status))
-        return strcmp(name, "manifest.json") == 0 || strcmp(name, "score.json") == 0 ||
-               tally_manifest_read(&m, folder) == TALLY_FILE ||
-               tally_manifest_find(&m, name);
-    for (size_t i = 0; i < sizeof of_run / sizeof *of_run; i++)
-        if (strcmp(name, of_run[i]) == 0) return location_is_run(folder, status);
-    return false;
-}
-
-tally_status location_check_file(const char *path, const json_t *description)
-{
-    char real[TALLY_PATH_MOST], folder[TALLY_PATH_MOST], name[TALLY_PATH_MOST];
-    tally_status status = TALLY_OK;
-
-    if (!path || !realpath(path, real)) return TALLY_OK;
-    TALLY_TRY(stored_paths_protect(description, path));
-    if (!split(real, "*", folder, name) || !is_needed(folder, name, &status) || status)
-        return status;
-    return TALLY_FAIL(FILE, "cannot write %s: the run %s needs that file", path,
-                      folder);
-}
-
-tally_status location_check_option(const char *path, const char *option,
-                                   const char *value)
-{
-    json_auto_t *d = json_pack("{s{ss*ss*}}", "options", option, value, "start", value);
-
-    return location_check_file(path, d);
 }

@@ -30,12 +30,4 @@ bool location_has_foreign_model(const char *run, tally_status *status);
  * manifest.json. */
 tally_status location_check_folder(const char *path);
 
-/* Returns TALLY_FILE if writing the file would replace one that a run or a checkpoint needs, or an
- * input in the options of the description.  Both may be NULL. */
-tally_status location_check_file(const char *path, const json_t *description);
-
-/* The same for the inputs of one option, whose value may be NULL, a path or a spec. */
-tally_status location_check_option(const char *path, const char *option,
-                                   const char *value);
-
 #endif
