@@ -208,6 +208,10 @@ TALLY_API tally_status tally_inference_complete(tally_inference *model,
 TALLY_API tally_status tally_inference_export(tally_inference *model, const char *path,
                                               const char *names);
 
+/* Removes the absolute paths from the manifest in a copy of a run folder or of a checkpoint, before
+ * it is given away.  The copy then serves inference only.  Returns TALLY_FILE or TALLY_FORMAT. */
+TALLY_API tally_status tally_inference_remove_paths(const char *folder);
+
 #ifdef __cplusplus
 }
 #endif

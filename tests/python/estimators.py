@@ -92,7 +92,7 @@ class Copies(unittest.TestCase):
         text = "x,y\n" + "".join(f"{i % 7},{i % 2}\n" for i in range(60))
         Path("input.csv").write_text(text)
         model = tally.train(data="input.csv", label="y", **QUICK)
-        self.assertRaisesRegex(FileExistsError, "was trained on", model.save, "input.csv")
+        self.assertRaisesRegex(FileExistsError, "cannot write input.csv: the run reads", model.save, "input.csv")
         self.assertEqual(Path("input.csv").read_text(), text)
 
     def test_a_pickle_needs_no_particular_numpy(self):

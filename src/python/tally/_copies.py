@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import json
 import os
-import re
 import shutil
 import tempfile
 import warnings
@@ -17,7 +16,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from tally import _labels
-from tally._library import TallyError
+from tally._library import LIBRARY, TallyError
 
 if TYPE_CHECKING:
     from tally._inference import Model
@@ -71,6 +70,8 @@ def write(model: Model, folder: Path) -> Path:
     for name, file in _source_files(model).items():
         (path / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copyfile(file, path / name)
+        if file.name == "manifest.json" and not file.with_name("config.json").exists():  # of a run, not a publisher
+            LIBRARY.tally_inference_remove_paths(os.fsencode((path / name).parent))
     return path
 
 
@@ -78,10 +79,14 @@ def save(model: Model, path: Path) -> None:
     if path.is_dir():
         raise FileExistsError(f"{path} is a folder; save replaces only a file")
     with tempfile.TemporaryDirectory(prefix=".tally-", dir=path.parent) as folder:
-        copy = write(model, Path(folder))
-        data = _labels.description(copy).get("options", {}).get("data", "") if copy.is_file() else ""
-        if path.exists() and any(os.path.isfile(part) and path.samefile(part) for part in re.split(r"[,:]\w+=", data)):
-            raise FileExistsError(f"the model was trained on {path}; choose another name")
+        if path.exists():  # the export follows the link to check its output, and then replaces only the link
+            Path(folder, "model.safetensors").symlink_to(path.absolute())
+        try:
+            copy = write(model, Path(folder))
+        except TallyError as error:
+            if error.status != TallyError.FILE or not Path(folder, "model.safetensors").is_symlink():
+                raise
+            raise FileExistsError(str(error).replace(f"{folder}/model.safetensors", str(path))) from None
         os.replace(copy, path)
     for suffixes, advice in _OTHER_FORMATS.items():
         if path.suffix.lower() in suffixes:

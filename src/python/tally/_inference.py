@@ -302,7 +302,10 @@ class Model:
 
     def __reduce__(self) -> Any:
         history = {name: np.asarray(curve).tolist() for name, curve in self.history.items()}  # arrays need the same NumPy
-        return _unpickle, (_copies.pack(self),), {"metrics": self.metrics, "classes": self.classes,
+        options = {name: re.sub(r"(^|=\(?)/[^,]*/(?=[^,])", r"\1.../", value)  # without absolute paths
+                   for name, value in self.metrics.get("options", {}).items()}
+        metrics = {**self.metrics, "options": options} if options else self.metrics
+        return _unpickle, (_copies.pack(self),), {"metrics": metrics, "classes": self.classes,
                                                   "_labels": self._labels, "history": history}
 
     def __setstate__(self, state: dict[str, Any]) -> None:

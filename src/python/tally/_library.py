@@ -97,6 +97,7 @@ _FALLIBLE: dict[str, tuple[type, ...]] = {
     "tally_inference_predict_texts": (_POINTER, _POINTER, _POINTER, _SIZE, _POINTER),
     "tally_inference_complete": (_POINTER, _POINTER, TOKEN_CALLBACK, _POINTER),
     "tally_inference_export": (_POINTER, _TEXT, _TEXT),
+    "tally_inference_remove_paths": (_TEXT,),
     "tally_plugin_load": (_TEXT,),
     "tally_sync_new": (_OUT,),
     "tally_sync_set": (_POINTER, _TEXT, _TEXT),

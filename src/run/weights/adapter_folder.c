@@ -10,6 +10,9 @@
 #include "model/tuning/adapter.h"
 #include "run/weights/hub.h"
 
+#include <stdlib.h>
+#include <string.h>
+
 static const char config_name[] = "adapter_config.json";
 
 bool tally_is_adapter_folder(const char *path)
@@ -43,6 +46,21 @@ tally_status tally_adapter_folder(const char *spec, char folder[TALLY_PATH_MOST]
     return status;
 }
 
+/* A relative path is meant from the directory of the export, which is usually above the adapter. */
+static bool find_above(const char *folder, const char *base, char dir[TALLY_PATH_MOST])
+{
+    char above[TALLY_PATH_MOST];
+
+    if (!*base || *base == '/' || tally_file_exists(base) || !realpath(folder, above))
+        return false;
+    for (char *slash; (slash = strrchr(above, '/'));) {
+        *slash = '\0';
+        if (!tally_path(dir, "%s/%s", above, base) && tally_pretrained_is_folder(dir))
+            return true;
+    }
+    return false;
+}
+
 tally_status tally_adapter_find_base(const char *folder, char dir[TALLY_PATH_MOST])
 {
     char path[TALLY_PATH_MOST];
@@ -56,6 +74,7 @@ tally_status tally_adapter_find_base(const char *folder, char dir[TALLY_PATH_MOS
     if (!config)
         return TALLY_FAIL(FORMAT, "%s:%d: invalid JSON: %s", path, error.line,
                           error.text);
+    if (!*revision && find_above(folder, base, dir)) return TALLY_OK;
     if (tally_file_exists(base)) revision = "";
     TALLY_TRY(tally_path(path, "%s%s%s", base, *revision ? "@" : "", revision));
     TALLY_TRY(tally_hub_find(path, dir));

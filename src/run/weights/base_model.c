@@ -10,6 +10,7 @@
 #include "run/config/config.h"
 #include "run/weights/adapter_folder.h"
 #include "run/weights/hub.h"
+#include "run/weights/portable_paths.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -45,11 +46,13 @@ static tally_status use_templates_of_adapter(tally_run *run)
 
 tally_status tally_base_model_find(tally_run *run)
 {
-    char given[TALLY_PATH_MOST], dir[TALLY_PATH_MOST];
+    char given[TALLY_PATH_MOST], recalled[TALLY_PATH_MOST], dir[TALLY_PATH_MOST];
 
     TALLY_TRY(tally_model_folder(run->options->model, given));
     if (!*given) return TALLY_OK;
-    TALLY_TRY(tally_hub_find(given, dir));
+    TALLY_TRY(tally_path(recalled, "%s", given));
+    portable_recall_model(run->options->base_hash, recalled);
+    TALLY_TRY(tally_hub_find(recalled, dir));
     if (strcmp(given, dir) != 0) TALLY_TRY(tally_base_model_set(run, "dir", dir));
     if (!run->options->base_hash || tally_file_exists(dir))
         return use_templates_of_adapter(run);

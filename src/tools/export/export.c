@@ -16,6 +16,7 @@
 #include "run/checkpoint/checked_json.h"
 #include "run/checkpoint/outputs.h"
 #include "run/checkpoint/rewind/location.h"
+#include "run/weights/portable_paths.h"
 #include "run/weights/torch.h"
 #include "tools/export/columns.h"
 
@@ -116,8 +117,8 @@ static tally_status read_python_labels(const tally_inference *m, json_t **labels
 
 static tally_status describe(const tally_inference *m, char **text)
 {
-    static const char *const needed[] = {"data",  "model", "loss",    "compute",
-                                         "batch", "seed",  "validate"};
+    static const char *const needed[] = {"data",  "model", "loss",     "compute",
+                                         "batch", "seed",  "validate", "base_hash"};
     const json_t *options = json_object_get(m->description, "options");
     json_t *labels = NULL;
 
@@ -127,11 +128,12 @@ static tally_status describe(const tally_inference *m, char **text)
     for (size_t i = 0; i < sizeof needed / sizeof *needed; i++) {
         json_t *value = json_object_get(options, needed[i]);
 
-        if (value) json_object_set(kept, needed[i], value);
+        if (value) json_object_set_new(kept, needed[i], json_copy(value));
     }
     if (m->heads.kind != TALLY_HEADS_PLAIN) { /* they decide the size of the output */
-        json_object_set(kept, "trainer", json_object_get(options, "trainer"));
-        json_object_set(kept, "task", json_object_get(options, "task"));
+        json_object_set_new(kept, "trainer",
+                            json_copy(json_object_get(options, "trainer")));
+        json_object_set_new(kept, "task", json_copy(json_object_get(options, "task")));
     }
     json_auto_t *json = json_pack("{s:O, s:o, s:i}", "format",
                                   json_object_get(m->description, "format"), "options",
@@ -140,6 +142,7 @@ static tally_status describe(const tally_inference *m, char **text)
 
     if (held_out) json_object_set(json, "held_out", held_out);
     json_object_set_new(json, "python_labels", labels);
+    TALLY_TRY(portable_description(json));
     return json ? tally_checked_json_print(json, text)
                 : TALLY_FAIL(MEMORY, "no memory for a description");
 }
@@ -158,12 +161,15 @@ static tally_status export_file(tally_inference *model, const export_request *r)
             "%s has frozen tensors, which stay in their files; export it as .gguf or .onnx, "
             "or with --format hf or --format peft",
             model->path);
+    json_auto_t *portable = json_deep_copy(model->schema);
+
+    TALLY_TRY(portable_schema(portable));
     TALLY_SCOPED char *description = NULL;
     TALLY_SCOPED char *classes =
         model->classes ? json_dumps(model->classes, JSON_COMPACT) : NULL;
     TALLY_SCOPED char *schema = r->format == EXPORT_ONNX
-                                    ? onnx_print_schema(&model->table, model->schema)
-                                    : json_dumps(model->schema, JSON_COMPACT);
+                                    ? onnx_print_schema(&model->table, portable)
+                                    : json_dumps(portable, JSON_COMPACT);
 
     if ((model->classes && !classes) || (model->schema && !schema))
         return TALLY_FAIL(MEMORY, "no memory for the metadata");
@@ -212,4 +218,23 @@ tally_status tally_inference_export(tally_inference *model, const char *path,
     model->warning[0] = '\0';
     TALLY_TRY(export_parse(&request, &(export_arguments){path, .names = names}));
     return export_model(model, &request);
+}
+
+tally_status tally_inference_remove_paths(const char *folder)
+{
+    char path[TALLY_PATH_MOST];
+    TALLY_SCOPED char *text = NULL;
+    size_t n;
+
+    TALLY_TRY(tally_path(path, "%s/manifest.json", folder));
+    TALLY_TRY(tally_file_read(path, SIZE_MAX / 2, &text, &n));
+    json_auto_t *manifest = json_loadb(text, n, 0, NULL);
+    json_t *copy = json_object_get(manifest, "run"); /* that of a checkpoint */
+
+    if (!json_is_object(manifest))
+        return TALLY_FAIL(FORMAT, "%s is not a JSON object", path);
+    json_object_del(manifest, "manifest"); /* the checksum */
+    if (json_is_object(copy) || json_object_get(manifest, "options"))
+        TALLY_TRY(portable_description(json_is_object(copy) ? copy : manifest));
+    return tally_checked_json_write(manifest, folder);
 }

@@ -98,6 +98,7 @@ static tally_status copy_once(const char *from, const char *to, const char *name
 static tally_status copy_run_files(const char *from, const char *to)
 {
     TALLY_TRY(copy_once(from, to, "reference.safetensors"));
+    TALLY_TRY(copy_once(from, to, "python-omitted.json"));
     return copy_once(from, to, "python-labels.json");
 }
 

@@ -8,6 +8,7 @@
 #include "model/tuning/patterns.h"
 #include "model/tuning/tuning.h"
 #include "run/weights/hub.h"
+#include "run/weights/portable_paths.h"
 #include "tools/export/language/language_model.h"
 
 #include <stdio.h>
@@ -121,15 +122,17 @@ static tally_status write_config(const language_model *lm, const adapter_tensors
     const json_int_t alpha = o->alpha < 1e9 ? (json_int_t)o->alpha : 0;
     json_auto_t *targets = json_array();
     json_auto_t *saved = json_array();
+    char base[TALLY_PATH_MOST];
 
     TALLY_TRY(append_modules(lm, a->adapted, targets));
     TALLY_TRY(append_modules(lm, a->saved, saved));
+    TALLY_TRY(portable_model_name(lm->hf->dir, base));
     tally_hub_model hub;
     const bool is_on_hub = tally_hub_model_of(lm->hf->dir, &hub);
     json_t *json = json_pack(
         "{s:s, s:s, s:o?, s:I, s:o, s:f, s:b, s:O, s:b, s:s, s:b}", "peft_type", "LORA",
         "task_type", "CAUSAL_LM", "base_model_name_or_path",
-        json_string(is_on_hub ? hub.name : lm->hf->dir), "r", (json_int_t)o->rank,
+        json_string(is_on_hub ? hub.name : base), "r", (json_int_t)o->rank,
         "lora_alpha",
         (double)alpha < o->alpha ? json_real(o->alpha) : json_integer(alpha),
         "lora_dropout", o->dropout, "use_rslora", o->stabilized, "target_modules",

@@ -13,6 +13,7 @@
 #include "data/text/tokenizer/vocabulary.h"
 #include "tools/export/language/language_model.h"
 
+#include <fnmatch.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -44,8 +45,26 @@ static tally_status read_file(const char *folder, const char *name, char **text,
                                    : TALLY_OK;
 }
 
+/* transformers records where it has loaded a model, and does not need that.  Returns whether it did. */
+static bool remove_paths(json_t *config)
+{
+    const size_t size = json_object_size(config);
+    const char *key;
+    json_t *value;
+    void *next;
+
+    json_object_foreach_safe(config, next, key, value)
+    {
+        if (json_is_string(value) && *json_string_value(value) == '/' &&
+            fnmatch("*_@(path|file)", key, FNM_EXTMATCH) == 0)
+            json_object_del(config, key);
+    }
+    return json_object_size(config) < size;
+}
+
 tally_status export_json(const char *folder, const char *name, json_t *json)
 {
+    remove_paths(json);
     TALLY_SCOPED char *text =
         json_dumps(json, JSON_INDENT(2) | JSON_REAL_PRECISION(15));
 
@@ -249,7 +268,8 @@ static tally_status write_published(const tally_tokens *t, const char *folder)
     TALLY_TRY(export_read_json(folder, config_name, &config));
     if (t->tokenizer->is_revised)
         TALLY_TRY(remove_revisions(config, t->tokenizer->settings, folder));
-    else if (strcmp(class, tally_json_text_at(config, "tokenizer_class")) == 0)
+    else if (strcmp(class, tally_json_text_at(config, "tokenizer_class")) == 0 &&
+             !remove_paths(config))
         return TALLY_OK;
     json_object_set_new(config, "tokenizer_class", json_string(class));
     json_object_update_missing_new(config, tally_chat_special_tokens(t));
