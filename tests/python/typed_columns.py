@@ -156,8 +156,7 @@ def check_time_zones(rng):
 def check_frames(rng):
     frame = pd.DataFrame({"a": rng.normal(size=300).round(), "on": rng.random(300) < 0.5, "b": rng.normal(size=300)})
     y = frame.on.to_numpy() * 1
-    model, said = warning_of(lambda: tally.train(frame, y, data__words=[1], data__missing="-999.0", **QUICK))
-    assert "data__words: column 1 is 'a', but up to Tally 0.7 it was 'y'" in said, said
+    model = tally.train(frame, y, data__words=[1], data__missing="-999.0", **QUICK)
     assert [bool(c) for c in model.categories] == [True, True, False]
     for numbers in frame.on * 1, frame.on * 1.0:
         np.testing.assert_array_equal(model.predict(frame.assign(on=numbers)), model.predict(frame))
@@ -253,8 +252,6 @@ def check_numbers_in_strings(rng):
         np.testing.assert_allclose(model.predict(frame), wanted, atol=1e-5)
     p, said = warning_of(model.predict, frame.assign(area="V58"))
     assert "V58" in said and (p == model.predict(frame.assign(area=None))).all(), said
-    p, said = warning_of(model.predict, frame[["area", "rate", "comma"]][:9].to_numpy())  # the inputs of 0.7
-    assert "['late']" in said and (p == model.predict(frame[:9])).all(), said
     codes = {"month": np.where(late, "07", "11"), "word": np.where(late & (area < 40), "V5", (area % 3).astype(str))}
     assert all(tally.train(codes, frame.y, **QUICK).categories)
     frame.assign(area=frame.area.mask(late & (area < 40), "unknown")).to_parquet("strings.parquet")

@@ -8,10 +8,8 @@
 
 from __future__ import annotations
 
-import csv
 import hashlib
 import json
-import re
 import warnings
 from collections.abc import Callable, Container
 from dataclasses import replace
@@ -23,7 +21,6 @@ import numpy as np
 
 from tally import _columns, _labels, _tables
 
-_CHUNK_CELLS = 1 << 18
 _COLUMN_LISTS = "ignore", "words", "numbers"
 _LITERAL = {"data.default_missing": False, "data.alike": "apart"}  # "NA" is text, and "a" is not "A"
 
@@ -90,26 +87,8 @@ def _write_columns(path: Path, columns: dict[str, Any], count: int, declares_typ
         _columns.write(file, list(columns), typed, count)
 
 
-def _has_csv(run: Any) -> bool:
-    """Whether release 0.7 has written the table of a run.  Such a run resumes only on the same bytes."""
-    manifest = Path(run, "manifest.json")
-    return manifest.is_file() and re.search(r"/train-[0-9a-f]{16}\.csv", manifest.read_text()) is not None
-
-
 def _listed(options: dict[str, Any], key: str) -> list[str]:
     return "+".join(map(str, np.array(options.get(f"data.{key}", ()), object).flat)).split("+")
-
-
-def _warn_of_numbered(x: Samples, label: str, options: dict[str, Any]) -> None:
-    """Release 0.7 counted the label first, wherever the frame had it."""
-    before, now = [label, *x.data], list(x.data)
-    now.insert(len(now) if x.label_place is None else x.label_place, label)
-    for key in _COLUMN_LISTS:
-        for word in _listed(options, key):
-            k = int(word) - 1 if word.isdecimal() and word not in now else -1
-            if 0 <= k < len(now) and now[k] != before[k]:
-                warnings.warn(f"data__{key}: column {word} is {now[k]!r}, but up to Tally 0.7 it was {before[k]!r}; "
-                              "give its name instead", stacklevel=4)
 
 
 def _splittable(x: Samples, options: dict[str, Any]) -> list[str]:
@@ -121,16 +100,6 @@ def _splittable(x: Samples, options: dict[str, Any]) -> list[str]:
     last = max((int(word) for word in listed if word.isdecimal()), default=0)
     last -= x.label_place is not None and x.label_place < last
     return [name for name in list(x.data)[last:] if f"+{name.lower()}+" not in f"+{'+'.join(listed)}+" and f"{name}[0]" not in x.data]
-
-
-def _write_csv(path: Path, columns: dict[str, Any], count: int) -> None:
-    step = max(_CHUNK_CELLS // len(columns), 256)
-    with path.open("w", encoding="utf-8", newline="") as file:
-        writer = csv.writer(file, quoting=csv.QUOTE_NONNUMERIC, lineterminator="\n")
-        writer.writerow(columns)
-        for first in range(0, count, step):
-            chunk = (_tables.cells(getattr(c, "iloc", c)[first:first + step]) for c in columns.values())
-            writer.writerows(zip(*(["" if _tables.is_missing(cell) else cell for cell in c] for c in chunk)))
 
 
 def _write_sparse(path: Path, x: Any, y: np.ndarray) -> None:
@@ -166,20 +135,17 @@ class DataFiles:
         self._run = run
         self._created: list[Path] = []
         self._arguments: dict[str, str] = {}  # by path
-        self._resumes_csv = self._has_classes = False
+        self._has_classes = False
 
     def write(self, x: Any, y: Any, regression: bool | None, is_label: bool, options: dict[str, Any]) -> dict[str, Any]:
         """Returns the options with files in the place of data."""
         options = dict(options)
-        self._resumes_csv = "resume" in options and _has_csv(options["resume"])
         column = options.pop("label", options.pop("target", None))
         train, y = _separate(x, y, column)
         vectors = train.split_vectors(set(_splittable(train, options)), False) if train.format == "table" else set()
         encoder = _labels.Encoder(y, regression, is_label, allows_words=train.format != "sparse")
         self._has_classes = not encoder.regression and not encoder.may_be_counts
         label = self._label_name(train, y, column)
-        if train.format == "table" and "resume" not in options:
-            _warn_of_numbered(train, label, options)
         files = self._write_split("train", train, encoder.encode(y), label)
         for split in ("test", "validation"):
             data = options.get(f"{split}_data")
@@ -246,10 +212,8 @@ class DataFiles:
         key = f"data.{split}"
         if x.format == "table":
             features = [(name, c) for name, c in x.data.items() if name != label]
-            place = 0 if self._resumes_csv else len(features) if x.label_place is None else x.label_place
+            place = len(features) if x.label_place is None else x.label_place
             columns = dict([*features[:place], (label, y), *features[place:]])
-            if self._resumes_csv:
-                return {key: self._store(split, ".csv", lambda path: _write_csv(path, columns, len(y)))}
             classes = label if self._has_classes else None
             return {key: self._store(split, ".columns",
                                      lambda path: _write_columns(path, columns, len(y), x.declares_types, classes))}

@@ -384,12 +384,6 @@ class Model:
         x = np.asarray(samples, None if isinstance(samples, np.ndarray) else object)
         if x.shape[1:] == self.input_shape:
             return list(x.T)
-        is_optional = ["optional" in c for c in self._schema["columns"] if "ignored" not in c]
-        if x.shape[1:] == (is_optional.count(False),) and x.shape[1]:  # the inputs of release 0.7
-            absent = [name or k for k, name in enumerate(self.columns) if is_optional[k]]
-            warnings.warn(f"the samples lack the columns {absent}; their values count as missing", stacklevel=4)
-            given = iter(x.T)
-            return [np.full(len(x), np.nan) if optional else next(given) for optional in is_optional]
         # The shape of the training data, before it was flattened and columns were dropped.
         is_used = ["ignored" not in c for k, c in enumerate(self._schema["columns"]) if k != self._schema.get("at")]
         if x.ndim == 0 or math.prod(x.shape[1:]) != len(is_used):
@@ -430,7 +424,7 @@ class Model:
         name, categories = self.columns[index] or index, self.categories[index]
         column = _columns.convert(name, cells)
         is_object = column.type == _columns.BYTES or column.declared == _columns.UNDECLARED
-        if is_object and self._schema.get("cells") == "text":  # such categories are named by str
+        if is_object and self._schema.get("cells") == "text":  # the categories are named by str
             return _columns.convert(name, [c if _tables.is_missing(c) else str(c) for c in _tables.cells(cells)])
         if column.type > _columns.FLOAT64:
             return column

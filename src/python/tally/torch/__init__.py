@@ -49,7 +49,7 @@ from tally.torch._wrappers._optimizer import DistributedOptimizer
 from tally.torch._wrappers._shard import shard
 from tally.torch._wrappers._signum import Signum
 
-# Pickles of releases up to 0.6 name these modules without their folder.
+# A stored pickle may name these modules without their folder.
 for _name in "_broadcast", "_collectives", "_ddp", "_horovod", "_local", "_optimizer", "_reducer", "_shard", "_signum", "_tracker":
     _sys.modules[f"{__name__}.{_name}"] = _sys.modules[f"{__name__}._wrappers.{_name}"]
 

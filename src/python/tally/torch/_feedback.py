@@ -196,7 +196,7 @@ class Feedback:
             self._restore(state)
 
     def _restore(self, state: Mapping[str, Any]) -> str | None:
-        """Returns why it does not fit.  The state of another rank still selects the messages of its release."""
+        """Returns why it does not fit.  The state of another rank still selects the form of the messages."""
         try:
             for exchange, content in zip(self.routes.exchanges, [state["state"], *state.get("table_states", ())]):
                 exchange.restore(content.cpu().numpy().tobytes())

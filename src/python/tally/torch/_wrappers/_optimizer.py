@@ -173,7 +173,7 @@ class _Distributed(Wrapper):
         """Loads a state.  That of another rank, of another number of ranks or of a plain optimizer
         loads too, and clears the error feedback."""
         self._load_shared_state_dict(state_dict)
-        if not self.closed:  # up to release 1.0, the residuals were multiplied by this learning rate
+        if not self.closed:  # stored residuals without a rate of their own are multiples of this one
             self._reducer.load_state_dict(state_dict.get("tally"), float(self.param_groups[0].get("lr") or 0.0))
 
     def metric(self, name: str, value: float) -> None:
