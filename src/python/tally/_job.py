@@ -77,15 +77,14 @@ class _Log:
         return TallyError(f"the job ended with exit code {code} and no result:\n{''.join(self._tail)}".strip(), code)
 
 
-def run(arguments: list[str], is_resumable: bool, explain: Callable[[str], str] = str) -> Any:
+def run(arguments: list[str], explain: Callable[[str], str] = str) -> Any:
     """Returns the result of --json.  `explain` rewrites errors and warnings.  However this ends, the job has ended
     before."""
     log = _Log()
     command = [sys.executable, "-I", "-S", "-c", _EXEC, str(os.getpid()), _program(), *arguments]
-    temporary = {} if is_resumable else {"TALLY_TEMPORARY_OUTPUT": "1"}
     with tempfile.TemporaryFile() as output, subprocess.Popen(
             command, stdin=subprocess.PIPE, stdout=output, stderr=subprocess.PIPE, start_new_session=True,
-            env={"PYTHON": sys.executable, **os.environ, **temporary}) as process:
+            env={"PYTHON": sys.executable, **os.environ}) as process:
 
         def wait() -> None:
             for line in process.stderr or ():
@@ -99,7 +98,6 @@ def run(arguments: list[str], is_resumable: bool, explain: Callable[[str], str] 
                 process.stdin.write(b"1")
             wait()
         except BaseException:
-            log.is_muted = not is_resumable  # it would say how to resume
             process.terminate()
             while process.returncode is None:
                 try:
@@ -113,7 +111,7 @@ def run(arguments: list[str], is_resumable: bool, explain: Callable[[str], str] 
         for line in output:
             log.add(line.decode(errors="replace"))
     if process.returncode or not log.result:
-        if is_resumable and process.returncode == -signal.SIGKILL:
+        if process.returncode == -signal.SIGKILL:
             log.add("the job was killed; pass its run folder as resume to continue from the last checkpoint\n")
         raise log.error(process.returncode)
     return json.loads(log.result)

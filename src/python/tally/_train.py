@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
+import sys
 import tempfile
 import weakref
 from collections.abc import Mapping
@@ -128,6 +130,14 @@ def _manifest(run: Path) -> bytes | None:
     return (run / "manifest.json").read_bytes() if (run / "manifest.json").is_file() else None
 
 
+def _name_kept_run(run: Path, error: BaseException) -> None:
+    note = f"the run is kept: continue it with resume={str(run)!r}, or open it with tally.load"
+    if isinstance(error, TallyError):
+        error.args = (f"{error}\n{note}", *error.args[1:])
+    with contextlib.suppress(OSError, ValueError):  # the terminal may be gone
+        print(f"tally: {note}", file=sys.stderr, flush=True)
+
+
 def train(X: Any = None, y: Any = None, *, ranks: int | str | None = None, regression: bool | None = None,
           **options: Any) -> Model:
     """Trains a model in separate processes, and returns it with its `metrics` and `history`.
@@ -152,9 +162,9 @@ def train(X: Any = None, y: Any = None, *, ranks: int | str | None = None, regre
 
     `output` keeps the run with a copy of the data, so train(resume=output) continues it; `resume` also takes one of
     its checkpoints, and a new `output`.  With data, resume=True continues the run in `output`, or starts it if there is
-    none.  Without either the run is deleted with the model.  An interrupt saves a checkpoint, ends all ranks and raises
-    KeyboardInterrupt; a second one does not wait for the checkpoint.  A failed job raises TallyError with the command's
-    message.
+    none.  Without either the run is deleted with the model; after an interrupt or a failure it is kept and named if it
+    has a checkpoint.  An interrupt saves a checkpoint, ends all ranks and raises KeyboardInterrupt; a second one does not
+    wait for the checkpoint.  A failed job raises TallyError with the command's message.
     """
     if _torchrun.has_launcher():
         raise TallyError("tally.train starts its own ranks: run this program without a launcher, and pass ranks=N")
@@ -196,12 +206,14 @@ def train(X: Any = None, y: Any = None, *, ranks: int | str | None = None, regre
     try:
         if is_in_memory:
             options = files.write(X, y, regression, is_label, options)
-        metrics = _job.run(_command(ranks, {**options, **start}), is_resumable=not is_temporary, explain=files.explain)
+        metrics = _job.run(_command(ranks, {**options, **start}), explain=files.explain)
         model = Model(run)
         model.metrics, model.history = metrics, _history.read(run)
     except BaseException as error:
         was_refused = isinstance(error, (TypeError, ValueError)) or getattr(error, "status", 0) == TallyError.OPTION
-        if is_temporary:
+        if is_temporary and any(run.glob("checkpoints/step-*[0-9]")):
+            _name_kept_run(run, error)
+        elif is_temporary:
             _copies.remove(run, os.getpid())
         elif _manifest(run) == manifest and (was_refused or not options.get("sync")):  # or hosts may have the run
             files.remove()

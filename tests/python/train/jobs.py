@@ -3,6 +3,7 @@
 import json
 import os
 import pickle
+import re
 import shutil
 import signal
 import subprocess
@@ -156,6 +157,26 @@ class Jobs(Case):
             self.assertEqual(processes_with(run), [])
             steps = tally.load(run).step + 2
             self.assertEqual(train(resume=run, steps=steps).step, steps)
+
+    def test_a_temporary_run_survives_an_interrupt(self):
+        script = ("import signal; from common import *; signal.signal(signal.SIGINT, signal.default_int_handler);"
+                  "train(X, Y, steps=10**7, quiet=False)")
+        with subprocess.Popen([sys.executable, "-c", script], stderr=subprocess.PIPE, text=True,
+                              env={**os.environ, "TMPDIR": str(self.folder)}) as process:
+            self.assertTrue(any(line.startswith("epoch") for line in process.stderr))
+            process.send_signal(signal.SIGINT)
+            run, = re.findall("resume='(.*)'", process.stderr.read())
+        steps = tally.load(run).step + 2
+        self.assertEqual(train(resume=run, steps=steps).step, steps)
+
+    def test_a_temporary_run_survives_a_failure_only_with_a_checkpoint(self):
+        with mock.patch("tempfile.tempdir", str(self.folder)):
+            self.assertRaises(tally.TallyError, train, X, Y, epocs=3)
+            self.assertEqual(os.listdir(), [])
+            with mock.patch("tally._history.read", side_effect=tally.TallyError("lost")):
+                self.assertRaisesRegex(tally.TallyError, "lost\n.*resume=", train, X, Y, steps=2)
+        run, = os.listdir()
+        self.assertEqual(train(resume=run, steps=4).step, 4)
 
     def test_ranks_end_with_a_killed_caller(self):
         process, run = self.start(3)
