@@ -21,6 +21,8 @@ from tally._library import LIBRARY, TallyError
 if TYPE_CHECKING:
     from tally._inference import Model
 
+_FILE_ERROR = 3  # TALLY_FILE
+
 # Suffixes that name other formats, and how to get those.
 _OTHER_FORMATS = {
     (".pt", ".pth", ".bin", ".ckpt"):
@@ -84,7 +86,7 @@ def save(model: Model, path: Path) -> None:
         try:
             copy = write(model, Path(folder))
         except TallyError as error:
-            if error.status != TallyError.FILE or not Path(folder, "model.safetensors").is_symlink():
+            if error.status != _FILE_ERROR or not Path(folder, "model.safetensors").is_symlink():
                 raise
             raise FileExistsError(str(error).replace(f"{folder}/model.safetensors", str(path))) from None
         os.replace(copy, path)

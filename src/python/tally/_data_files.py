@@ -19,7 +19,7 @@ from uuid import uuid4
 
 import numpy as np
 
-from tally import _columns, _labels, _tables
+from tally import _columns, _labels, _tables, _unused
 
 _COLUMN_LISTS = "ignore", "words", "numbers"
 _LITERAL = {"data.default_missing": False, "data.alike": "apart"}  # "NA" is text, and "a" is not "A"
@@ -50,6 +50,14 @@ class Samples:
         if len(shapes) > 1 or len(min(shapes)) != 1:
             raise ValueError(f"the columns have shapes {sorted(shapes)}; expected vectors of equal length")
         self.format, self.data, self.shape = "table", columns, (min(shapes)[0], len(columns))
+
+    def names(self, label: str) -> list[str]:
+        """Of the columns in the file, with the label.  Those of a matrix are numbers from 1."""
+        if self.format != "table":
+            return [str(k + 1) for k in range(self.shape[1])] if self.format == "matrix" and self.shape[1:] else []
+        names = [name for name in self.data if name != label]
+        names.insert(len(names) if self.label_place is None else self.label_place, label)
+        return names
 
     def split_vectors(self, names: Container[str], takes_integers: bool) -> set[str]:
         """Replaces those of the named columns that hold vectors by their items, and returns their names."""
@@ -129,9 +137,13 @@ def _separate(x: Any, y: Any, column: Any) -> tuple[Samples, Any]:
 
 
 class DataFiles:
-    """The data of one call, in RUN/data.  Files are named by their hash, so none of a stored run is replaced."""
+    """The data of one call, in RUN/data.  Files are named by their hash, so none of a stored run is replaced.
+
+    Only the user can read them, and the columns in `omitted` or in data.ignore have no values there.
+    """
 
     def __init__(self, run: Path) -> None:
+        self.omitted: set[str] = set()
         self._run = run
         self._created: list[Path] = []
         self._arguments: dict[str, str] = {}  # by path
@@ -146,6 +158,10 @@ class DataFiles:
         encoder = _labels.Encoder(y, regression, is_label, allows_words=train.format != "sparse")
         self._has_classes = not encoder.regression and not encoder.may_be_counts
         label = self._label_name(train, y, column)
+        if "resume" in options:  # the same data must give the same bytes
+            self.omitted = _unused.stored(_labels.run_folder(Path(options["resume"])))
+        else:
+            self.omitted |= _unused.listed(train.names(label), "+".join(_listed(options, "ignore"))) - {label}
         files = self._write_split("train", train, encoder.encode(y), label)
         for split in ("test", "validation"):
             data = options.get(f"{split}_data")
@@ -167,6 +183,9 @@ class DataFiles:
         if not (self._run / "manifest.json").exists():
             self._created.append(self._run / _labels.FILE)
             self._created[-1].write_text(encoder.to_json())
+            if self.omitted:
+                self._created.append(self._run / _unused.FILE)
+                self._created[-1].write_text(json.dumps(sorted(self.omitted)))
         if train.format == "sparse":
             return {"data": "libsvm", **files, "data.features": train.shape[1],
                     "data.regression": "auto" if encoder.may_be_counts else encoder.regression, **options}
@@ -211,16 +230,19 @@ class DataFiles:
             raise ValueError(f"the {split} data has {x.shape[0]} samples in X and {len(y)} labels in y")
         key = f"data.{split}"
         if x.format == "table":
-            features = [(name, c) for name, c in x.data.items() if name != label]
-            place = len(features) if x.label_place is None else x.label_place
-            columns = dict([*features[:place], (label, y), *features[place:]])
+            absent = np.full(len(y), np.nan, np.float32)
+            columns = {name: y if name == label else absent if name in self.omitted else x.data[name]
+                       for name in x.names(label)}
             classes = label if self._has_classes else None
             return {key: self._store(split, ".columns",
                                      lambda path: _write_columns(path, columns, len(y), x.declares_types, classes))}
         if x.format == "sparse":
             return {key: self._store(split, ".libsvm", lambda path: _write_sparse(path, x.data, y))}
         if x.format == "matrix":
-            return {key: self._store(split, ".npz", lambda path: np.savez(path, x=x.data, y=y))}
+            matrix = x.data
+            if self.omitted:
+                matrix = np.where(np.isin(x.names(label), list(self.omitted)), matrix.dtype.type(0), matrix)
+            return {key: self._store(split, ".npz", lambda path: np.savez(path, x=matrix, y=y))}
         labels_key = "data.labels" if split == "train" else f"{key}_labels"
         return {key: self._store(split, ".npy", lambda path: np.save(path, np.ascontiguousarray(x.data))),
                 labels_key: self._store(f"{split}-labels", ".npy", lambda path: np.save(path, y))}
@@ -228,7 +250,8 @@ class DataFiles:
     def _store(self, stem: str, suffix: str, write: Callable[[Path], None]) -> str:
         partial = self._run / "data" / f"partial-{uuid4().hex}{suffix}"
         self._created += [folder for folder in reversed(partial.parents) if not folder.exists()] + [partial]
-        partial.parent.mkdir(parents=True, exist_ok=True)
+        partial.parent.mkdir(0o700, parents=True, exist_ok=True)
+        partial.touch(0o600)
         write(partial)
         digest = hashlib.sha256()
         with partial.open("rb") as file:

@@ -77,10 +77,11 @@ class _Log:
         return TallyError(f"the job ended with exit code {code} and no result:\n{''.join(self._tail)}".strip(), code)
 
 
-def run(arguments: list[str], explain: Callable[[str], str] = str) -> Any:
+def run(arguments: list[str], explain: Callable[[str], str] = str, is_muted: bool = False) -> Any:
     """Returns the result of --json.  `explain` rewrites errors and warnings.  However this ends, the job has ended
     before."""
     log = _Log()
+    log.is_muted = is_muted
     command = [sys.executable, "-I", "-S", "-c", _EXEC, str(os.getpid()), _program(), *arguments]
     with tempfile.TemporaryFile() as output, subprocess.Popen(
             command, stdin=subprocess.PIPE, stdout=output, stderr=subprocess.PIPE, start_new_session=True,

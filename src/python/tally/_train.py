@@ -6,6 +6,7 @@ import contextlib
 import os
 import sys
 import tempfile
+import warnings
 import weakref
 from collections.abc import Mapping
 from pathlib import Path
@@ -13,8 +14,8 @@ from typing import Any
 
 import numpy as np
 
-from tally import _copies, _history, _job, _torchrun
-from tally._data_files import DataFiles
+from tally import _copies, _history, _job, _torchrun, _unused
+from tally._data_files import DataFiles, Samples
 from tally._inference import Model
 from tally._library import TallyError
 
@@ -130,6 +131,26 @@ def _manifest(run: Path) -> bytes | None:
     return (run / "manifest.json").read_bytes() if (run / "manifest.json").is_file() else None
 
 
+def _dropped_columns(x: Any, y: Any, regression: bool | None, is_label: bool, options: Mapping[str, Any]) -> set[str]:
+    """Those that the library would drop from a table, such as identifiers and free text."""
+    if Samples(x).format != "table" or not _unused.reads_table(options):
+        return set()
+    given = {name: value for name, value in options.items()
+             if name.startswith("data.") or name in ("label", "target", "validate", "seed", "task")}
+
+    def command(folder: Path) -> list[str]:
+        with warnings.catch_warnings():
+            warnings.simplefilter("ignore")  # the run itself gives them
+            data = DataFiles(folder).write(x, y, regression, is_label, given)
+        return _command(None, {**data, "output": folder, "model": "softmax", "steps": 1, "comm": "sim:ranks=1"})
+
+    dropped = _unused.dropped(command)
+    if dropped and not options.get("quiet"):
+        print("the copy of the data has no values of", ", ".join(f"{name} ({why})" for name, why in dropped.items()),
+              file=sys.stderr)
+    return set(dropped)
+
+
 def _name_kept_run(run: Path, error: BaseException) -> None:
     note = f"the run is kept: continue it with resume={str(run)!r}, or open it with tally.load"
     if isinstance(error, TallyError):
@@ -160,9 +181,11 @@ def train(X: Any = None, y: Any = None, *, ranks: int | str | None = None, regre
     categorical.  If the stored data cannot hold the labels, as with words beside a sparse matrix, commands and
     exports show class numbers instead; `tally.load` restores the labels.
 
-    `output` keeps the run with a copy of the data, so train(resume=output) continues it; `resume` also takes one of
-    its checkpoints, and a new `output`.  With data, resume=True continues the run in `output`, or starts it if there is
-    none.  Without either the run is deleted with the model; after an interrupt or a failure it is kept and named if it
+    `output` keeps the run with a private copy of the columns that it uses, so train(resume=output) continues it; `resume`
+    also takes one of its checkpoints, and a new `output`.  With data, resume=True continues the run in `output`, or
+    starts it if there is none.
+
+    Without either the run is deleted with the model; after an interrupt or a failure it is kept and named if it
     has a checkpoint.  An interrupt saves a checkpoint, ends all ranks and raises KeyboardInterrupt; a second one does not
     wait for the checkpoint.  A failed job raises TallyError with the command's message.
     """
@@ -205,6 +228,8 @@ def train(X: Any = None, y: Any = None, *, ranks: int | str | None = None, regre
     files, manifest = DataFiles(run), _manifest(run)
     try:
         if is_in_memory:
+            if not is_temporary and "resume" not in options:
+                files.omitted = _dropped_columns(X, y, regression, is_label, options)
             options = files.write(X, y, regression, is_label, options)
         metrics = _job.run(_command(ranks, {**options, **start}), explain=files.explain)
         model = Model(run)

@@ -95,6 +95,43 @@ class Jobs(Case):
             np.testing.assert_array_equal(model.predict(x), whole.predict(x))
             self.assertEqual((sorted(run.glob("data/*")), model.labels.dtype), (files, bool))
 
+    def test_nothing_private_is_kept_or_exported(self):
+        frame = pd.DataFrame({"Town": ["SECRET-a", "SECRET-b"] * 100, "x": X[:, 0], "y": Y,
+                              "note": [f"SECRET number {i}" for i in range(200)]})
+        for ignore in "town", [1]:
+            options = dict(data__ignore=ignore, test_data=frame, schedule="constant", warmup=0, lr=0.01)
+            run = self.folder / f"run-{ignore[0]}"
+            train(frame, "y", output=run, steps=2, **options)
+            for path in run / "data", *run.glob("data/*"):
+                self.assertEqual(path.stat().st_mode & 0o077, 0)
+            model = train(frame, "y", resume=run, steps=4, **options)
+            self.assertFalse([path for path in run.rglob("*") if path.is_file() and b"SECRET" in path.read_bytes()])
+            np.testing.assert_array_equal(model.predict(frame), train(frame, "y", steps=4, **options).predict(frame))
+        train(np.c_[X, np.full(200, 1234.5)], Y, data__ignore=4, output="matrix", steps=2)
+        np.testing.assert_array_equal(np.load(next(Path("matrix/data").iterdir()))["x"], np.c_[X, np.zeros(200)])
+        os.chdir("matrix")
+        model.export("model.onnx")
+        model.save("model.safetensors")
+        for content in Path("model.onnx").read_bytes(), Path("model.safetensors").read_bytes(), pickle.dumps(model):
+            self.assertNotIn(self.folder.name.encode(), content)
+
+    def test_a_saved_adapter_finds_its_base_without_a_path(self):
+        shutil.copytree(Path(__file__).parents[2] / "golden/lm/llama-config4", "base")
+        Path("a.jsonl").write_text('{"text": "Tom has a ball."}\n' * 8)
+        with mock.patch.dict(os.environ, XDG_CACHE_HOME=f"{self.folder}/cache"):
+            model = train(self.folder / "a.jsonl", model=self.folder / "base", adapter="lora", steps=1, validate=0,
+                          batch_size=2, output=self.folder / "run")
+            os.mkdir("out")
+            model.save("out/saved")
+            Path("out/pickle").write_bytes(pickle.dumps(model))
+            for words in "out/peft --format peft", "out/hf --format hf", "out/model.gguf":
+                self.command(f"export {self.folder}/run -o {words}")
+            for path in filter(Path.is_file, Path("out").rglob("*")):
+                self.assertNotIn(self.folder.name.encode(), path.read_bytes(), path)
+            os.chdir("out/hf")
+            for copy in tally.load("../saved"), tally.load("../peft"), pickle.loads(Path("../pickle").read_bytes()):
+                self.assertEqual(copy.generate("Tom", tokens=3), model.generate("Tom", tokens=3))
+
     def test_one_call_starts_and_resumes(self):
         options = dict(model="softmax", schedule="constant", warmup=0, lr=0.01)
         whole = train(X, Y > 0, steps=20, **options)
