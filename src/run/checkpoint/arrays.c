@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "run/checkpoint/migrate.h"
 
+#include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -236,10 +237,12 @@ bool tally_arrays_of_trainer(const tally_array *at, size_t count)
     return false;
 }
 
-/* A resumed run may have another schedule or precision. */
+/* A resumed run may have another schedule or precision.  One that began without a folder has not
+ * collected its workers' error feedback. */
 static bool is_optional(const char *name)
 {
-    return strncmp(name, "cycles.", 7) == 0 || strcmp(name, "loss_scale") == 0;
+    return fnmatch("@(cycles.*|loss_scale|trainer.@(known|memory|answered))", name,
+                   FNM_EXTMATCH) == 0;
 }
 
 static bool is_reset(const tally_arrays *a, const char *name)

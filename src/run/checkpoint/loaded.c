@@ -258,10 +258,12 @@ static tally_status match_own(const loaded *l, const tally_arrays *own, int rank
     char name[80];
 
     if (l->own.stream) return tally_arrays_match(own, l->own.path, &l->own.tensors);
-    if (own->count == 0) return TALLY_OK;
     snprintf(name, sizeof name, "rank %d's checkpoint of step %" PRIu64, rank,
              l->manifest.step);
-    return tally_array_refuse_missing(name, own->at[0].name);
+    for (size_t i = 0; i < own->count; i++)
+        if (!tally_arrays_may_lack(own, own->at[i].name))
+            return tally_array_refuse_missing(name, own->at[i].name);
+    return TALLY_OK;
 }
 
 /* The arrays of a run, and whether a checkpoint fits them. */

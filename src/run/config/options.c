@@ -177,8 +177,9 @@ static const tally_option options[] = {
         "seconds in one wait before the run aborts and lists each "
         "rank's state; if not given, only once no rank makes progress; 0: off"),
     TALLY_OPTION(TEXT, tally_config, out, NULL, NULL,
-                 "run folder for checkpoints and metrics; without it nothing is "
-                 "saved"),
+                 "run folder for checkpoints and metrics; without it, a run of 15 "
+                 "minutes or with --checkpoint-every makes tally-run-DATE-TIME here, "
+                 "or else in HOME or TMPDIR"),
     TALLY_OPTION(TEXT, tally_config, trace, NULL, NULL,
                  "file for a timeline of all ranks, for Perfetto or chrome://tracing"),
     TALLY_OPTION(COUNT, tally_config, trace_spans, "8000", "[100, 1e8]",

@@ -52,14 +52,15 @@ keeps new.csv predict run - -o new.csv <new.csv
 keeps start.safetensors export start.safetensors -o start.safetensors
 keeps vector.safetensors hvp run --vector vector.safetensors -o vector.safetensors
 echo localhost >hosts
-keeps hosts launch --hostfile hosts --dry-run train --data digits --trace hosts
+[ -z "$MPIEXEC" ] || MPIEXEC=${MPIEXEC%% *} keeps hosts launch --hostfile hosts --dry-run train --data digits --trace hosts
 printf 'dense out=4\nrelu\ndense\n' >layers
 mkdir links && cp table.csv target.csv && ln -s ../target.csv links/a.csv
 works train run.ini --data links --label y --model file:path=layers --threads 1 --output layered
 keeps layers train --data digits --model file:path=layers --trace layers
 for name in layers run.ini; do keeps $name report layered --format markdown -o $name; done
 keeps target.csv predict layered new.csv -o target.csv
-expect 3 "needs that file" "$TALLY" predict run new.csv --format jsonl -o run/verdict.json
+echo {} >run/python-labels.json && ln -s run/python-labels.json labels
+expect 3 "needs that file" "$TALLY" report run --format markdown -o labels
 
 # A run inside the data is not data.
 for output in parts/run parts/again parts parts/last; do
