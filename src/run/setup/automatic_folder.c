@@ -10,9 +10,14 @@
 #include "base/status.h"
 #include "base/text.h"
 #include "data/messages/advice.h"
+#include "run/checkpoint/best.h"
+#include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/folder.h"
+#include "run/checkpoint/policy.h"
 #include "run/config/config.h"
+#include "run/internals.h"
 #include "run/metrics/metrics.h"
+#include "run/rows/sharded_table.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -78,6 +83,30 @@ static tally_status open_in(tally_run *run, int place)
     return status;
 }
 
+/* Early stopping may end with a model from before the folder.  Only its weights are left, so it goes to
+ * OUT/best, and is no checkpoint to resume. */
+static tally_status save_chosen(tally_run *run)
+{
+    const chosen_model *chosen = &run_internals_of(run)->chosen;
+    tally_part parts[TALLY_POLICY_PARTS];
+
+    if (!run->options->early_stop || !run->best_step || run_has_sharded_table(run))
+        return TALLY_OK;
+    tally_checkpoint what = tally_policy_describe(run, parts);
+
+    what.step = run->best_step;
+    what.w = chosen->state->at[0];
+    what.buffers = chosen->buffers;
+    what.part_count = 0;
+    tally_best_describe(run);
+    TALLY_TRY(tally_folder_save(run->folder, &what, 1));
+    run->folder->best = (tally_validated){run->best_step, run->best_loss};
+    run->folder->pinned[TALLY_PINNED_BEST] = run->best_step;
+    TALLY_TRY(tally_best_publish(run));
+    tally_folder_remove(run->folder, run->best_step);
+    return TALLY_OK;
+}
+
 tally_status automatic_folder_open(tally_run *run)
 {
     tally_status status = open_in(run, WORKING_DIRECTORY);
@@ -86,6 +115,7 @@ tally_status automatic_folder_open(tally_run *run)
          status && tally_error_agreed() && !run->folder && place < PLACES; place++)
         status = open_in(run, place);
     if (!status) status = run_begin_records(run);
+    if (!status) status = save_chosen(run);
     if (status) {
         tally_metrics_close(run->metrics);
         tally_folder_close(run->folder);

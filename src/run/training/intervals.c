@@ -214,30 +214,31 @@ static double seconds_to_check(const tally_run *run)
 
 /* ---- a run without --output ---- */
 
-/* The first step also prepares kernels and connections, and a later one may include a suspension.
+/* A short measurement may be an outlier, such as the first step, which prepares kernels and connections.
  * *is_unsure: the run seems long, but must be measured again soon. */
-static bool is_long(const run_intervals *s, const tally_run *run, const timings *t,
-                    bool *is_unsure)
+static bool needs_folder(const run_intervals *s, const tally_run *run, const timings *t,
+                         bool *is_unsure)
 {
     const bool is_first = s->checked_step == s->first_step;
-    const double step = is_first ? t->step : fmin(t->step, s->step_seconds),
-                 measured = t->step * (double)(run->step - s->checked_step);
+    const double measured = t->step * (double)(run->step - s->checked_step),
+                 step = is_first || measured >= log_seconds
+                            ? t->step
+                            : fmin(t->step, s->step_seconds);
 
+    if (!s->opens_folder || run->folder) return false;
     if (t->overdue >= 0) return true;
     if (t->overdue + step * (double)(run->steps - run->step) < 0) return false;
     *is_unsure = measured < (is_first ? log_seconds : estimate_seconds / 2);
     return !*is_unsure;
 }
 
-/* The steps so far are saved after the next one, which the trainer then knows in advance. */
-static tally_status open_folder(run_intervals *s, tally_run *run, timings *t)
+/* The run continues without a folder if none can be written. */
+static tally_status open_folder(run_intervals *s, tally_run *run)
 {
     const tally_status status =
         run_usage_interrupt(run, COMM_CHECKPOINTS, automatic_folder_open);
 
     s->opens_folder = false;
-    s->saved_at = -(double)INFINITY;
-    t->since_save = (double)INFINITY;
     if (!status || !tally_error_agreed()) return status;
     run_warn(run, "this long run has no --output, and cannot be saved: %s",
              tally_error_sentence());
@@ -285,8 +286,12 @@ static tally_status check(run_intervals *s, const step_event *event, step_action
     due->validates_subset |= seconds_to_subset(run, &t) <= 0 && !due->ends_epoch;
     if (due->saves) t.since_save = 0;
     if (due->validates_subset) t.since_validation = 0;
-    if (s->opens_folder && !run->folder && is_long(s, run, &t, &is_soon))
-        TALLY_TRY(open_folder(s, run, &t));
+    if (needs_folder(s, run, &t, &is_soon)) {
+        TALLY_TRY(open_folder(s, run));
+        /* This plans a checkpoint for the next step. */
+        t.since_save = (double)INFINITY;
+        s->saved_at = -(double)INFINITY;
+    }
     plan_check(s, run, &t, is_soon);
     s->step_seconds = t.step;
     return TALLY_OK;
@@ -389,6 +394,11 @@ tally_status run_intervals_save(tally_run *run, step_actions *due)
     s->checked_at += s->saved_at - start;
     if (run->step >= run->steps || due->stops) return TALLY_OK;
     TALLY_TRY(measure(s, run, &t));
+    if (needs_folder(s, run, &t,
+                     &(bool){false})) { /* slow validations delay the checks */
+        TALLY_TRY(open_folder(s, run));
+        TALLY_TRY(tally_policy_save(run));
+    }
     if (may_skip_epochs(run)) s->skips_until = run->step + steps_in(t.save_spacing, &t);
     warn_of_slow_saves(s, run, &t);
     due->stops = t.stop > 0;

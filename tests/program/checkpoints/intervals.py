@@ -229,6 +229,20 @@ class WithoutOutput(InFolder):
         _, said = train(f"{DIGITS} --batch-size 16 --epochs 120 --early-stop 200 {network(2)},eval_seconds=0.1")
         self.assertGreater(min(series(self.folder(said), "validate/loss")), 1)
 
+    def test_early_stopping_keeps_a_model_from_before_the_folder(self):
+        """The rate grows, so the first epoch is the best, and the folder is opened after the second."""
+        for name in "allreduce", "zero", "pipeline", "bsp":
+            with self.subTest(name):
+                ranks, flags, _ = TRAINERS[name]
+                job = f"{flags.replace('200', '1400')} --optimizer adam --lr 60 --warmup 400 --epochs 99 --early-stop 2"
+                fast, said = train(f"{job} {network(ranks)}")
+                best = int(re.search(r"model of step (\d+)", said)[1])
+                slow, said = train(f"{job} {network(ranks)},eval_seconds=2")
+                self.assertGreater(min(series(self.folder(said), "validate/loss")), best)
+                self.assertEqual(slow["final_model_xxh3"], fast["final_model_xxh3"])
+                scored = subprocess.check_output([TALLY, "eval", self.folder(said)], text=True, stderr=subprocess.STDOUT)
+                self.assertIn(f"weights of step {best}", scored)
+
     def test_checkpoint_every(self):
         train(f"{ROWS} --steps 4 --checkpoint-every 5")
         self.assertEqual(os.listdir(), [])
