@@ -15,7 +15,7 @@
 #include "model/net.h"
 #include "model/tuning/tuning.h"
 #include "run/checkpoint/description.h"
-#include "run/checkpoint/outputs.h"
+#include "run/checkpoint/rewind/outputs.h"
 #include "run/config/config.h"
 #include "run/weights/import.h"
 #include "tools/console/command.h"

@@ -14,7 +14,7 @@
 #include "base/text.h"
 #include "data/io/file_name.h"
 #include "model/model.h"
-#include "run/checkpoint/outputs.h"
+#include "run/checkpoint/rewind/outputs.h"
 #include "run/config/names.h"
 #include "tools/console/arguments.h"
 #include "tools/console/command.h"

@@ -5,7 +5,7 @@
 #include "base/spec/pairs.h"
 #include "comm/network.h"
 #include "run/auto/options.h"
-#include "run/checkpoint/outputs.h"
+#include "run/checkpoint/rewind/outputs.h"
 #include "run/checkpoint/rewind/resume_point.h"
 #include "run/config/config.h"
 #include "run/config/validation.h"

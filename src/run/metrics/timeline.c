@@ -22,7 +22,7 @@
 #include "comm/monitor/trace.h"
 #include "comm/monitor/trail.h"
 #include "comm/progress.h"
-#include "run/checkpoint/outputs.h"
+#include "run/checkpoint/rewind/outputs.h"
 #include "run/config/config.h"
 #include "run/metrics/chrome.h"
 

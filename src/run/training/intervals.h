@@ -11,7 +11,8 @@
 /* Times and durations are by tally_now of this rank.  All other fields are the same on all ranks. */
 typedef struct run_intervals {
     bool evaluates_each_epoch; /* may be set before training */
-    bool opens_folder; /* likewise: without one, see run/setup/automatic_folder.h */
+    bool
+        opens_folder; /* likewise: without one, see run/checkpoint/schedule/automatic_folder.h */
     bool is_requested; /* see run_intervals_request */
     double requested_seconds;
 

@@ -14,7 +14,7 @@
 #include "base/spec/pairs.h"
 #include "base/text.h"
 #include "data/io/stream.h"
-#include "run/checkpoint/outputs.h"
+#include "run/checkpoint/rewind/outputs.h"
 #include "run/config/config.h"
 #include "run/config/names.h"
 #include "run/config/precedence.h"

@@ -17,7 +17,7 @@
 
 #include "base/file.h"
 #include "data/io/file_name.h"
-#include "run/checkpoint/outputs.h"
+#include "run/checkpoint/rewind/outputs.h"
 #include "tools/report/annotations.h"
 #include "tools/report/events.h"
 #include "tools/report/page.h"

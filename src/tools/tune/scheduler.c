@@ -11,7 +11,7 @@
 #include "comm/tags.h"
 #include "run/checkpoint/lock.h"
 #include "run/checkpoint/rewind/location.h"
-#include "run/setup/automatic_folder.h"
+#include "run/checkpoint/schedule/automatic_folder.h"
 #include "tools/console/words.h"
 #include "tools/tune/tune.h"
 

@@ -3,7 +3,7 @@
  * Rank 0 chooses the name with mkdir, so no existing folder is used, and jobs that start in the same
  * second get different ones.  A name that another host cannot use is given up for the next place. */
 
-#include "run/setup/automatic_folder.h"
+#include "run/checkpoint/schedule/automatic_folder.h"
 
 #include "tally/collective.h"
 

@@ -1,7 +1,7 @@
 /* automatic_folder.h — the folder that a command without --output opens when it turns out to be long. */
 
-#ifndef TALLY_RUN_SETUP_AUTOMATIC_FOLDER_H
-#define TALLY_RUN_SETUP_AUTOMATIC_FOLDER_H
+#ifndef TALLY_RUN_CHECKPOINT_SCHEDULE_AUTOMATIC_FOLDER_H
+#define TALLY_RUN_CHECKPOINT_SCHEDULE_AUTOMATIC_FOLDER_H
 
 #include "tally/run.h"
 
@@ -18,7 +18,7 @@ tally_status automatic_folder_make(const char *kind, char path[TALLY_PATH_MOST])
  * have agreed, the run can continue without one.  Collective over the ranks that hold weights. */
 tally_status automatic_folder_open(tally_run *run);
 
-/* Writes what a new run has in run->folder before its first checkpoint.  In records.c; collective
+/* Writes what a new run has in run->folder before its first checkpoint.  In run/setup/records.c; collective
  * likewise. */
 tally_status run_begin_records(tally_run *run);
 

@@ -4,8 +4,8 @@
  * TALLY_FILE for an output that must not be written.  An output that is NULL or no regular file
  * passes.  Local; nothing is written. */
 
-#ifndef TALLY_RUN_CHECKPOINT_OUTPUTS_H
-#define TALLY_RUN_CHECKPOINT_OUTPUTS_H
+#ifndef TALLY_RUN_CHECKPOINT_REWIND_OUTPUTS_H
+#define TALLY_RUN_CHECKPOINT_REWIND_OUTPUTS_H
 
 #include "tally/status.h"
 

@@ -1,6 +1,6 @@
 /* outputs.c — no output replaces an input. */
 
-#include "run/checkpoint/outputs.h"
+#include "run/checkpoint/rewind/outputs.h"
 
 #include "base/spec/pairs.h"
 #include "base/system/directory.h"
