@@ -11,7 +11,7 @@ import decimal
 import json
 import numbers
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import IO, Any
 
@@ -231,6 +231,14 @@ def convert(name: object, x: Any) -> Column:
         return _from_numpy(np.asarray(x) if isinstance(x, np.ndarray) else _tables.cells(x))
     except TypeError as error:
         raise TypeError(f"column {name}: {error}") from None
+
+
+def convert_for(schema: Callable[[], Any], name: object, x: Any) -> Column:
+    """For a stored model.  One whose cells were text has named bytes and other objects by str."""
+    column = convert(name, x)
+    if (column.type == BYTES or column.declared == UNDECLARED) and schema().get("cells") == "text":
+        return convert(name, [c if _tables.is_missing(c) else str(c) for c in _tables.cells(x)])
+    return column
 
 
 def missing(rows: int) -> Column:

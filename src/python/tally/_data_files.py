@@ -20,6 +20,8 @@ from uuid import uuid4
 import numpy as np
 
 from tally import _columns, _labels, _tables, _unused
+from tally._inference import Model
+from tally._library import TallyError
 
 _COLUMN_LISTS = "ignore", "words", "numbers"
 _LITERAL = {"data.default_missing": False, "data.alike": "apart"}  # "NA" is text, and "a" is not "A"
@@ -85,9 +87,17 @@ class Samples:
             raise TypeError(f"X has dtype {array.dtype}; expected real numbers")
 
 
-def _write_columns(path: Path, columns: dict[str, Any], count: int, declares_types: bool, classes: str | None) -> None:
+def _schema(run: str | None) -> Any:
+    try:
+        return Model(run)._schema if run else {}
+    except TallyError:  # it has no checkpoint, or the command reports it
+        return {}
+
+
+def _write_columns(path: Path, columns: dict[str, Any], count: int, declares_types: bool, classes: str | None,
+                   resumed: str | None) -> None:
     """The column named `classes` is declared as categories, so that integers are not taken for counts."""
-    typed = [_columns.convert(name, c) for name, c in columns.items()]
+    typed = [_columns.convert_for(lambda: _schema(resumed), name, c) for name, c in columns.items()]
     typed = [replace(c, declared=_columns.AS_CATEGORY) if name == classes else c for name, c in zip(columns, typed)]
     if not declares_types:
         typed = [replace(c, declared=_columns.UNDECLARED) if c.declared == _columns.AS_STRING else c for c in typed]
@@ -145,6 +155,7 @@ class DataFiles:
     def __init__(self, run: Path) -> None:
         self.omitted: set[str] = set()
         self._run = run
+        self._resumed: str | None = None
         self._created: list[Path] = []
         self._arguments: dict[str, str] = {}  # by path
         self._has_classes = False
@@ -152,6 +163,7 @@ class DataFiles:
     def write(self, x: Any, y: Any, regression: bool | None, is_label: bool, options: dict[str, Any]) -> dict[str, Any]:
         """Returns the options with files in the place of data."""
         options = dict(options)
+        self._resumed = options.get("resume")
         column = options.pop("label", options.pop("target", None))
         train, y = _separate(x, y, column)
         vectors = train.split_vectors(set(_splittable(train, options)), False) if train.format == "table" else set()
@@ -235,7 +247,8 @@ class DataFiles:
                        for name in x.names(label)}
             classes = label if self._has_classes else None
             return {key: self._store(split, ".columns",
-                                     lambda path: _write_columns(path, columns, len(y), x.declares_types, classes))}
+                                     lambda path: _write_columns(path, columns, len(y), x.declares_types, classes,
+                                                                 self._resumed))}
         if x.format == "sparse":
             return {key: self._store(split, ".libsvm", lambda path: _write_sparse(path, x.data, y))}
         if x.format == "matrix":

@@ -422,10 +422,7 @@ class Model:
 
     def _typed_column(self, index: int, cells: Any) -> _columns.Column:
         name, categories = self.columns[index] or index, self.categories[index]
-        column = _columns.convert(name, cells)
-        is_object = column.type == _columns.BYTES or column.declared == _columns.UNDECLARED
-        if is_object and self._schema.get("cells") == "text":  # the categories are named by str
-            return _columns.convert(name, [c if _tables.is_missing(c) else str(c) for c in _tables.cells(cells)])
+        column = _columns.convert_for(lambda: self._schema, name, cells)
         if column.type > _columns.FLOAT64:
             return column
         values = column.values if column.is_null is None else np.where(column.is_null, np.nan, column.values)
