@@ -150,6 +150,19 @@ Test(inference, refuses_bad_arguments)
     tally_inference_close(m);
 }
 
+Test(inference, opens_a_run_whose_paths_are_removed)
+{
+    tally_inference *m = train_table();
+
+    tally_inference_close(m);
+    cr_assert(eq(int, system("grep -q tally-inference- run/manifest.json"), 0));
+    expect_ok(tally_inference_remove_paths("run"));
+    cr_assert(ne(int, system("grep -q tally-inference- run/manifest.json"), 0));
+    expect_ok(tally_inference_open(&m, "run", NULL));
+    tally_inference_close(m);
+    expect_fail(tally_inference_remove_paths("nowhere"), FILE, "nowhere");
+}
+
 Test(inference, generates_from_an_exported_file)
 {
     tally_inference *trained = train("abcdefg", "text:file=data",
