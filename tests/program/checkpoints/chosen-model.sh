@@ -38,7 +38,7 @@ check() {
         fail "$name: the validation loss is not the lowest"
     near "$(field test_loss <"$name.json")" "$(loss "$name/best")" || fail "$name: the test loss is not that of best/"
     [[ $(loss "$name") == "$(loss "$name/best")" ]] || fail "$name: eval takes another model"
-    if [[ $name == @(server|hogwild) ]]; then # its checkpoints change the order of the gradients
+    if [[ $name == @(server|hogwild|rows) ]]; then # checkpoints change the order of the gradients
         grep -q "the best is $(printf %.4g "$(field validate_loss <unsaved.json)"), " unsaved.log || fail "$name: $(<unsaved.log)"
     else
         near "$(field test_loss <unsaved.json)" "$(field test_loss <"$name.json")" || fail "$name: another model without --output"
