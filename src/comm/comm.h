@@ -53,6 +53,14 @@ enum {
  * several. */
 tally_status tally_launch_alone(tally_body body, void *context);
 
+typedef struct tally_launch_args {
+    tally_body body;
+    void *context;
+} tally_launch_args;
+
+/* Calls the body of the tally_launch_args in `context`, and frees what the comm has acquired. */
+tally_status tally_launch_body(tally_comm *c, void *context);
+
 /* What it becomes inside the comm. */
 tally_status tally_self_enter(tally_body body, void *context);
 

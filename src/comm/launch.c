@@ -35,14 +35,9 @@ static const char *resolve_auto(const char *spec)
     return "self";
 }
 
-typedef struct launch_args {
-    tally_body body;
-    void *context;
-} launch_args;
-
-static tally_status run_body(tally_comm *c, void *context)
+tally_status tally_launch_body(tally_comm *c, void *context)
 {
-    const launch_args *args = context;
+    const tally_launch_args *args = context;
     tally_status status = args->body(c, args->context);
 
     free(c->waited);
@@ -68,14 +63,14 @@ static tally_status find(const char *spec, const tally_about **about, void **opt
 
 tally_status tally_launch(const char *spec, tally_body body, void *context)
 {
-    launch_args args = {body, context};
+    tally_launch_args args = {body, context};
     const tally_about *about;
     void *options;
 
     TALLY_TRY(find(spec, &about, &options));
     /* tally_about is the first field of tally_comm_ops. */
     const tally_comm_ops *ops = (const tally_comm_ops *)(const void *)about;
-    tally_status status = ops->launch(options, run_body, &args);
+    tally_status status = ops->launch(options, tally_launch_body, &args);
     tally_options_close(about, options);
     return status;
 }
@@ -115,7 +110,7 @@ tally_status tally_comm_open_mpi(tally_comm **c, const void *mpi_comm)
 
 tally_status tally_launch_alone(tally_body body, void *context)
 {
-    launch_args args = {body, context};
+    tally_launch_args args = {body, context};
 
-    return tally_self_enter(run_body, &args);
+    return tally_self_enter(tally_launch_body, &args);
 }

@@ -52,14 +52,6 @@ diff -r -x tensorboard "$work/before" "$work/run" || fail "the first run has wri
 cmp "$work/trace-before.json" "$work/trace.json" || fail "the first run has replaced the trace"
 [ ! -e "$work/run.rescued" ] || fail "the first run has saved itself beside the folder"
 
-# Two working directories stand for the local disks of two hosts, of which one lacks the run.
-if [ -n "$MPIEXEC" ]; then
-    mkdir "$work/replaced"
-    # shellcheck disable=SC2086 # the launcher is several words
-    expect 3 "copy it to this one" timeout 120 $MPIEXEC -n 1 -wdir "$work" "$TALLY" train --resume run : \
-        -n 1 -wdir "$work/replaced" "$TALLY" train --resume run
-fi
-
 if [ -n "$MPIEXEC" ] && "$TALLY" info machine | grep -q '^MPI  *Open MPI 4'; then
     usual=$(ranks 2 train "${tiny[@]}" --steps 3 --quiet --json | field final_model_xxh3)
     export OMPI_MCA_osc=^sm

@@ -25,6 +25,9 @@ static inline bool tally_best_is_model(const json_t *description)
         json_object_get(json_object_get(description, "best"), TALLY_BEST_IS_MODEL_KEY));
 }
 
+/* An empty file in a checkpoint: this disk has missed the job that wrote it. */
+#define TALLY_RECEIVED_NAME "received"
+
 typedef struct tally_validated {
     uint64_t step; /* 0: there is none */
     double loss;
@@ -51,6 +54,7 @@ struct tally_folder {
     uint64_t pinned
         [TALLY_PINNED_COUNT]; /* steps whose checkpoints are not pruned; 0: none */
     uint64_t run;        /* which run it holds, the same on all ranks; 0: not known */
+    uint64_t jobs;       /* that its description had seen; known to keepers */
     json_t *description; /* what checkpoints say of it; owned; NULL: nothing */
     json_t *
         rewind; /* the record of rewind/rewind.h; owned; NULL: the run never went back */

@@ -59,4 +59,8 @@ uint64_t tally_description_count(const json_t *description, const char *option);
  * unknown. */
 uint64_t tally_description_run(const json_t *description);
 
+/* The number of jobs that have written the description: the first one, and its resumes.  0 for NULL. */
+uint64_t tally_description_jobs(const json_t *description);
+#define TALLY_RESUMES_KEY "resumes"
+
 #endif

@@ -17,6 +17,8 @@
 
 #include "base/allocation.h"
 #include "base/cause.h"
+#include "base/system/directory.h"
+#include "comm/collective/butterfly/merge.h"
 #include "comm/collective/reduce.h"
 #include "run/checkpoint/description.h"
 #include "run/checkpoint/loaded.h"
@@ -131,14 +133,18 @@ static tally_status open_step(loaded *l, const tally_folder *f, uint64_t step,
 }
 
 /* l lacks files of ranks.  If the checkpoint before it restores all state, repeating one interval
- * keeps the run exact.  With --keep 1, an older one is a leftover of any age. */
+ * keeps the run exact.  With --keep 1, or on a disk that has missed a job, an older one is a leftover
+ * of any age. */
 static tally_status prefer_complete(loaded *l, const tally_folder *f, uint64_t previous,
                                     const load_request *q, reasons *r)
 {
     const uint64_t step = l->manifest.step;
+    uint64_t is_received = tally_exists_in(l->folder, TALLY_RECEIVED_NAME);
     char missing[TALLY_PATH_MOST];
 
-    if (tally_description_count(l->manifest.run, "keep") == 1) return TALLY_OK;
+    if (q->group != f->comm) TALLY_TRY(tally_merge_max(f->comm, &is_received));
+    if (is_received || tally_description_count(l->manifest.run, "keep") == 1)
+        return TALLY_OK;
     TALLY_TRY(tally_path(missing, "%s/%s", l->folder, l->ranks.first_lost));
     const tally_status status = open_step(l, f, previous, q);
 

@@ -40,10 +40,13 @@ static bool list_folder(held_folder *to, const char *path, bool verifies)
     return has_error;
 }
 
-static tally_status find_last_metrics_step(const char *path, uint64_t *last)
+tally_status inventory_metrics_step(const char *out, uint64_t *last)
 {
     static const char key[] = "{\"step\":";
-    char tail[1024] = "";
+    char path[TALLY_PATH_MOST], tail[1024] = "";
+
+    *last = 0;
+    TALLY_TRY(tally_path(path, "%s/metrics.jsonl", out));
     FILE *file = fopen(path, "re");
 
     if (!file && (errno == ENOENT || errno == ENOTDIR)) return TALLY_OK;
@@ -70,8 +73,7 @@ tally_status inventory_take(inventory *v, const char *out, uint64_t max_step)
     size_t count;
 
     memset(v, 0, sizeof *v);
-    TALLY_TRY(tally_path(path, "%s/metrics.jsonl", out));
-    TALLY_TRY(find_last_metrics_step(path, &v->metrics_step));
+    TALLY_TRY(inventory_metrics_step(out, &v->metrics_step));
     TALLY_TRY(tally_path(path, "%s/best", out));
     v->has_unreadable_best = list_folder(&v->folders[INVENTORY_BEST], path, true);
     TALLY_TRY(tally_checkpoint_list(out, &steps, &count));

@@ -31,6 +31,9 @@ typedef struct inventory {
     held_folder folders[INVENTORY_FOLDERS];
 } inventory;
 
+/* *last <- the step of the last line of the metrics; 0: there are none. */
+tally_status inventory_metrics_step(const char *out, uint64_t *last);
+
 /* Leaves out the checkpoints after max_step. */
 tally_status inventory_take(inventory *v, const char *out, uint64_t max_step);
 

@@ -21,7 +21,6 @@
 #include "comm/tags.h"
 #include "run/checkpoint/checked_json.h"
 #include "run/checkpoint/description.h"
-#include "run/elastic/inventory.h"
 #include "run/metrics/metrics.h"
 
 #include <dirent.h>
@@ -54,6 +53,7 @@ typedef struct restoration {
     inventory *mine, *all; /* all: owned, and only on disk 0 */
     choice chosen;
     file_transfer *transfer;
+    bool has_one_record; /* no second disk gets the metrics */
 } restoration;
 
 /* ---- what to remove ---- */
@@ -115,9 +115,9 @@ static tally_status remove_outdated(const restoration *r)
 /* ---- what to send ---- */
 
 /* Two disks keep the metrics, and all of a finished run. */
-static bool keeps_records(const disks *d, int disk)
+static bool keeps_records(const restoration *r, int disk)
 {
-    return disk == 0 || disk == d->second[0];
+    return disk == 0 || (!r->has_one_record && disk == r->d->second[0]);
 }
 
 static const char *folder_of(const restoration *r, bool best, char name[64])
@@ -140,10 +140,12 @@ static tally_status take_task(const restoration *r, const copy_task *t)
     if (t->name[0]) return file_sender_add(sender, folder, t->name, NULL);
     TALLY_TRY(file_sender_add(sender, ".", "metrics.jsonl", NULL));
     TALLY_TRY(file_sender_add_folder(sender, "probes", 0));
+    TALLY_TRY(file_sender_add(sender, ".", "reference.safetensors", NULL));
+    TALLY_TRY(file_sender_add(sender, ".", "python-labels.json", NULL));
+    TALLY_TRY(file_sender_add_folder(sender, "model", 0));
     if (!r->whole) return TALLY_OK;
     TALLY_TRY(file_sender_add(sender, ".", "verdict.json", NULL));
-    TALLY_TRY(file_sender_add(sender, ".", "shards.csv", NULL));
-    return file_sender_add_folder(sender, "model", 0);
+    return file_sender_add(sender, ".", "shards.csv", NULL);
 }
 
 static tally_status assign(const restoration *r, int disk, const copy_task *t)
@@ -162,7 +164,7 @@ static tally_status schedule_file(const restoration *r, bool best, uint64_t i,
     for (; id && t.to < r->d->count; t.to++) {
         if (inventory_has(inventory_find(&r->all[t.to], id, best), i) ||
             (i != INVENTORY_MANIFEST &&
-             !(r->whole ? keeps_records(r->d, t.to) : disks_keeps(r->d, t.to, file))))
+             !(r->whole ? keeps_records(r, t.to) : disks_keeps(r->d, t.to, file))))
             continue;
         t.from = inventory_holder(r->all, r->d->count, id, best, i, t.from + 1);
         if (t.from < 0) break;
@@ -205,7 +207,7 @@ static tally_status schedule_manifests(const restoration *r)
     static const tally_listed manifest = {"manifest.json"};
 
     for (copy_task t = {disk_of_metrics(r)}; t.to < r->d->count; t.to++) {
-        if (t.to == t.from || !keeps_records(r->d, t.to)) continue;
+        if (t.to == t.from || !keeps_records(r, t.to)) continue;
         TALLY_TRY(assign(r, t.from, &t));
         TALLY_TRY(assign(r, t.to, &t));
     }
@@ -321,11 +323,28 @@ static tally_status choose_checkpoint(restoration *r)
         d->path);
 }
 
-static tally_status restore_chosen(const restoration *r)
+static tally_status copy_chosen(const restoration *r)
+{
+    TALLY_TRY(exchange(r, schedule_manifests));
+    return exchange(r, schedule_files);
+}
+
+tally_status restore_chosen(const disks *d, file_transfer *transfer, inventory *all,
+                            restore_choice chosen)
+{
+    return copy_chosen(&(restoration){
+        .d = d,
+        .all = all,
+        .chosen = {chosen.id, chosen.step, chosen.best_id},
+        .transfer = transfer,
+        .has_one_record = true
+    });
+}
+
+static tally_status replace_outdated(const restoration *r)
 {
     TALLY_TRY(remove_outdated(r));
-    TALLY_TRY(exchange(r, schedule_manifests));
-    TALLY_TRY(exchange(r, schedule_files));
+    TALLY_TRY(copy_chosen(r));
     TALLY_TRY(restore_manifest(r->d->path, r->chosen.step, false));
     return r->all ? truncate_metrics(r->d->path, r->chosen.step) : TALLY_OK;
 }
@@ -341,7 +360,7 @@ static tally_status restore_keeper(const disks *d, file_transfer *transfer,
     tally_status status = choose_checkpoint(&r);
 
     if (r.chosen.id) *step = (int64_t)r.chosen.step;
-    if (!status && r.chosen.id) status = restore_chosen(&r);
+    if (!status && r.chosen.id) status = replace_outdated(&r);
     free(r.all);
     return status;
 }

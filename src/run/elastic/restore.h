@@ -4,6 +4,7 @@
 #define TALLY_RUN_ELASTIC_RESTORE_H
 
 #include "run/elastic/disks.h"
+#include "run/elastic/inventory.h"
 #include "run/elastic/transfer/transfer.h"
 
 typedef enum restore_goal {
@@ -16,6 +17,15 @@ typedef enum restore_goal {
  * transfer: {0}, which stays open after a failure.  Collective. */
 tally_status restore_disks(const disks *d, file_transfer *transfer, restore_goal goal,
                            uint64_t keep, int64_t *step);
+
+typedef struct restore_choice {
+    uint64_t id, step, best_id; /* an id of 0: there is none */
+} restore_choice;
+
+/* Only the copying of restore_disks, for a checkpoint that the caller has chosen.  Disk 0 has the
+ * inventories of all, and alone gets the metrics.  Collective over the keepers. */
+tally_status restore_chosen(const disks *d, file_transfer *transfer, inventory *all,
+                            restore_choice chosen);
 
 /* Gives all disks the run's manifest as the restored checkpoint has it.  A host that has not
  * written it in the last launch would otherwise have that of other ranks.  Collective. */

@@ -68,7 +68,7 @@ tally_status run_regroup(tally_run *run, const int *group_of_rank);
 tally_status run_open_holders(tally_run *run);
 
 /* records.c: points run->resume to what describes the run: its folder or, until run_open_records,
- * the checkpoint to which it goes back; NULL if the run starts.  Collective if it has an output too. */
+ * the checkpoint to which it goes back; NULL if the run starts.  Collective if it resumes. */
 tally_status run_find_resumed(tally_run *run);
 
 /* The run folder, the checkpoint to resume from, and the metrics.  Collective. */

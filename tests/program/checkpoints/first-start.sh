@@ -96,12 +96,13 @@ on_two_disks() {
 }
 on_two_disks >out 2>err || fail "two disks: $(<err)"
 for lost in 0 1; do
-    mv disk-$lost/run kept
-    expect 3 "holds no run on this host, but does on that of rank $((1 - lost))" on_two_disks
-    [ ! -e disk-$lost/run ] || fail "rank $lost has started anew"
-    mv kept disk-$lost/run
+    rm -r disk-$lost/run
+    expect 0 "resumed from step 6" on_two_disks
+    cmp disk-{0,1}/run/manifest.json || fail "rank $lost has started anew"
 done
-expect 0 "resumed from step 6" on_two_disks
+rm -r disk-1/run
+(cd disk-1 && "$TALLY" train "${options[@]}" "${same[@]}" --quiet) || fail "another run"
+expect 3 "holds a different run on this host" on_two_disks
 
 # ---- an elastic job ----
 

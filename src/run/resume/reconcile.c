@@ -1,0 +1,462 @@
+/* reconcile.c — gives all disks of a job the newest state of the run that it resumes.
+ *
+ * Only the disks of ranks that hold weights are written during training, and a host may miss a job.
+ *
+ *     all ranks    compare a hash of the manifests; usually that is all
+ *     disk 0       chooses the newest checkpoint whose files the disks hold between them
+ *     keepers      copy it, OUT/best and the metrics to where they are missing (elastic/restore.c)
+ *                  take OUT/manifest.json from the disk of that checkpoint that was resumed last
+ *
+ * A disk is stale if it has missed the job that wrote the newest checkpoint.  Its own checkpoints are
+ * never chosen, not even if the newest one is incomplete.  The manifest comes last, so a disk stays
+ * stale if the copying is interrupted. */
+
+#include "run/resume/reconcile.h"
+
+#include "base/allocation.h"
+#include "base/mirror.h"
+#include "base/scalar.h"
+#include "base/strbuf.h"
+#include "base/system/directory.h"
+#include "comm/collective/blocking.h"
+#include "comm/collective/records/fold.h"
+#include "comm/collective/reduce.h"
+#include "comm/monitor/watch.h"
+#include "comm/tags.h"
+#include "run/checkpoint/description.h"
+#include "run/checkpoint/rewind/location.h"
+#include "run/checkpoint/rewind/rewind.h"
+#include "run/elastic/restore.h"
+#include "run/elastic/supervision.h"
+#include "run/metrics/metrics.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <xxhash.h>
+
+enum { STALL_SECONDS = 600 }; /* the default of --timeout, which is not resolved yet */
+
+typedef struct request {
+    tally_comm *comm;
+    const char *folder;
+    uint64_t step; /* only this checkpoint is copied; 0: the newest state */
+    bool is_dry, may_prune;
+} request;
+
+bool reconcile_is_needed(void)
+{
+    return !supervision_find().launch && !getenv(TALLY_SYNC_ROOT);
+}
+
+/* ---- whether the disks differ ---- */
+
+/* The ranks take the maximum of each field.  A value's complement gives its minimum. */
+typedef struct summary {
+    uint64_t hash, hash_complement, run, run_complement;
+    uint64_t metrics_step, first_metrics_step; /* up to the newest checkpoint */
+    uint64_t is_checkpoint;
+} summary;
+
+static const uint64_t value_mask = INT64_MAX;
+
+static uint64_t hash_manifest(const char *folder, uint64_t seed)
+{
+    char path[TALLY_PATH_MOST];
+    TALLY_SCOPED char *text = NULL;
+    size_t n;
+
+    if (tally_path(path, "%s/manifest.json", folder) ||
+        tally_file_read(path, SIZE_MAX / 2, &text, &n))
+        return seed;
+    return XXH3_64bits_withSeed(text, n, seed);
+}
+
+/* Its manifest, and which of the files that all ranks read are there. */
+static uint64_t hash_checkpoint(const char *path, uint64_t seed)
+{
+    TALLY_SCOPED_MANIFEST m = {0};
+
+    if (tally_manifest_read(&m, path)) return seed;
+    for (size_t i = 0; i < m.count; i++)
+        seed += !m.files[i].readers && tally_exists_in(path, m.files[i].name);
+    return XXH3_64bits_withSeed(&m.xxh3, sizeof m.xxh3, seed);
+}
+
+/* What cannot be read counts as missing here; whoever needs it reports the error. */
+static summary summarize(const request *q)
+{
+    char path[TALLY_PATH_MOST];
+    TALLY_SCOPED uint64_t *steps = NULL;
+    json_auto_t *description = NULL;
+    tally_status looked = TALLY_OK;
+    summary s = {.is_checkpoint = location_is_checkpoint(q->folder, &looked)};
+    uint64_t step = q->step;
+    size_t count = 0;
+
+    if (!step && !tally_checkpoint_list(q->folder, &steps, &count) && count)
+        step = steps[0];
+    s.hash = hash_manifest(q->folder, 0);
+    if (!tally_checkpoint_path(path, q->folder, step, ""))
+        s.hash = hash_checkpoint(path, s.hash);
+    if (!tally_path(path, "%s/best", q->folder)) s.hash = hash_checkpoint(path, s.hash);
+    s.hash &= value_mask;
+    s.hash_complement = value_mask - s.hash;
+    if (!tally_description_find(&description, q->folder))
+        s.run = tally_description_run(description) & value_mask;
+    s.run_complement = s.run ? value_mask - s.run : 0;
+    if (!inventory_metrics_step(q->folder, &s.metrics_step))
+        s.metrics_step = tally_min(s.metrics_step, step);
+    s.first_metrics_step = q->comm->rank == 0 ? s.metrics_step : 0;
+    tally_error_clear();
+    return s;
+}
+
+static tally_status compare_disks(const request *q, bool *differ)
+{
+    const summary own = summarize(q);
+    summary all = own;
+
+    *differ = false;
+    TALLY_TRY(tally_all_reduce_once(q->comm, &all, sizeof all / sizeof(uint64_t),
+                                    TALLY_INT64, TALLY_LARGEST));
+    if (all.is_checkpoint) return TALLY_OK;
+    if (all.run && all.run != value_mask - all.run_complement)
+        return tally_agree(
+            q->comm,
+            own.run && own.run != all.run
+                ? TALLY_FAIL(FILE,
+                             "%s holds a different run on this host than on another: "
+                             "move the one away that is not to be resumed",
+                             q->folder)
+                : TALLY_OK);
+    *differ = all.hash != value_mask - all.hash_complement ||
+              (!q->is_dry && all.first_metrics_step < all.metrics_step);
+    if (!*differ || !q->is_dry) return TALLY_OK;
+    return tally_agree(
+        q->comm,
+        TALLY_FAIL(FILE,
+                   "the hosts hold different states of %s, and a dry run copies "
+                   "no files; make the dry run on the host with the newest one",
+                   q->folder));
+}
+
+/* ---- the choice, on disk 0 ---- */
+
+typedef struct disk_state {
+    uint64_t jobs; /* that its description has seen; 0: it has none */
+    uint64_t rewinds, manifest_hash, keep;
+    bool has_foreign_best;
+} disk_state;
+
+typedef struct plan {
+    restore_choice checkpoint;
+    uint64_t newest_step, newest_id; /* complete or not */
+    uint64_t newest_jobs;            /* of the disk that has that checkpoint */
+    int source;                      /* of the manifest */
+    bool is_refused;
+} plan;
+
+static bool is_stale(const plan *p, const inventory *v, const disk_state *state)
+{
+    return state->jobs < p->newest_jobs && !inventory_find(v, p->newest_id, false);
+}
+
+static void find_newest(plan *p, const inventory *all, const disk_state *states,
+                        int count)
+{
+    for (int disk = 0; disk < count; disk++)
+        for (int k = INVENTORY_BEST + 1; k < INVENTORY_FOLDERS; k++) {
+            const held_folder *f = &all[disk].folders[k];
+
+            if (!f->id || f->step < p->newest_step ||
+                (f->step == p->newest_step && states[disk].jobs <= p->newest_jobs))
+                continue;
+            p->newest_step = f->step;
+            p->newest_id = f->id;
+            p->newest_jobs = states[disk].jobs;
+        }
+}
+
+/* A run that has gone back may have taken an earlier count of jobs with it. */
+static bool is_later(const disk_state *a, const disk_state *b)
+{
+    return a->rewinds != b->rewinds ? a->rewinds > b->rewinds : a->jobs > b->jobs;
+}
+
+static int find_source(uint64_t id, const inventory *all, const disk_state *states,
+                       int count)
+{
+    int source = -1;
+
+    for (int disk = 0; disk < count; disk++)
+        if ((!id || inventory_find(&all[disk], id, false)) &&
+            (source < 0 || is_later(&states[disk], &states[source])))
+            source = disk;
+    return source;
+}
+
+/* If all disks have the newest checkpoint's manifest, loading it reports what is damaged. */
+static tally_status make_plan(plan *p, const request *q, const inventory *all,
+                              const disk_state *states, int count)
+{
+    TALLY_SCOPED inventory *current = tally_allocate((size_t)count, sizeof *current);
+    bool is_everywhere = true, keeps_best = !q->step;
+    uint64_t unreadable_step = 0;
+    int n = 0;
+
+    if (!current) return TALLY_FAIL(MEMORY, "no memory for %d disks", count);
+    find_newest(p, all, states, count);
+    for (int disk = 0; disk < count; disk++) {
+        if (!is_stale(p, &all[disk], &states[disk])) current[n++] = all[disk];
+        is_everywhere &=
+            !p->newest_id || inventory_find(&all[disk], p->newest_id, false);
+        keeps_best &= !states[disk].has_foreign_best;
+        unreadable_step = tally_max(unreadable_step, all[disk].unreadable_step);
+    }
+    const held_folder *found = inventory_choose(current, n, false, UINT64_MAX, true);
+
+    if (found && (!q->step || found->step == q->step)) {
+        const held_folder *best =
+            keeps_best ? inventory_choose(current, n, true, found->step, true) : NULL;
+
+        p->checkpoint = (restore_choice){found->id, found->step, best ? best->id : 0};
+    }
+    p->source = find_source(p->checkpoint.id, all, states, count);
+    p->is_refused = !q->step && (unreadable_step > p->checkpoint.step ||
+                                 (!found && !is_everywhere));
+    p->newest_step = tally_max(p->newest_step, unreadable_step);
+    return TALLY_OK;
+}
+
+/* ---- copying, on the keepers ---- */
+
+typedef struct keeper {
+    const request *request;
+    disks disks;
+    file_transfer transfer;
+    inventory own;
+    inventory *all;     /* owned; only on disk 0 */
+    disk_state *states; /* owned: of each disk */
+    plan plan;
+} keeper;
+
+static tally_status read_disk(keeper *k, disk_state *state)
+{
+    const request *q = k->request;
+    json_auto_t *description = NULL;
+    tally_status status = TALLY_OK;
+
+    TALLY_TRY(inventory_take(&k->own, q->folder, q->step ? q->step : UINT64_MAX));
+    TALLY_TRY(tally_description_find(&description, q->folder));
+    state->jobs = tally_description_jobs(description);
+    state->rewinds = rewind_count(json_object_get(description, REWIND_KEY));
+    state->keep = tally_description_count(description, "keep");
+    state->manifest_hash = hash_manifest(q->folder, 0);
+    state->has_foreign_best = location_has_foreign_best(q->folder, &status);
+    return status;
+}
+
+static tally_status agree_on_plan(keeper *k)
+{
+    tally_comm *c = k->disks.keepers;
+    disk_state own = {0};
+
+    TALLY_TRY(tally_agree(c, read_disk(k, &own)));
+    TALLY_TRY(tally_gather_new(c, &own, sizeof own, &k->states));
+    TALLY_TRY(tally_gather_to_root(c, &k->own, sizeof k->own, &k->all));
+    TALLY_TRY(tally_agree(
+        c, k->all ? make_plan(&k->plan, k->request, k->all, k->states, c->size)
+                  : TALLY_OK));
+    TALLY_TRY(tally_broadcast(c, 0, &k->plan, sizeof k->plan));
+    if (!k->plan.is_refused) return TALLY_OK;
+    return tally_agree(
+        c, TALLY_FAIL(FILE,
+                      "%s has a checkpoint of step %" PRIu64
+                      ", but these hosts cannot read all its files: add the hosts that "
+                      "wrote it, or move it away to resume from an earlier one",
+                      k->request->folder, k->plan.newest_step));
+}
+
+/* Clears the places that the chosen checkpoint and OUT/best are copied to. */
+static tally_status make_room(const keeper *k)
+{
+    const restore_choice *chosen = &k->plan.checkpoint;
+    const char *folder = k->request->folder;
+    char path[TALLY_PATH_MOST];
+
+    TALLY_TRY(tally_path(path, "%s/best", folder));
+    if (chosen->best_id && !inventory_find(&k->own, chosen->best_id, true))
+        tally_directory_remove(path);
+    TALLY_TRY(tally_checkpoint_path(path, folder, chosen->step, ""));
+    if (inventory_find(&k->own, chosen->id, false)) return TALLY_OK;
+    if (tally_file_exists(path)) tally_checkpoint_set_aside(folder, chosen->step, path);
+    return TALLY_OK;
+}
+
+static tally_status find_first_step(void *context, uint64_t step, tally_reading line)
+{
+    uint64_t *first = context;
+
+    (void)line;
+    *first = tally_min(*first, step);
+    return TALLY_OK;
+}
+
+/* A job whose hosts had no metrics began them anew, so the earlier lines of this disk stay. */
+static tally_status prepend_metrics(const char *folder, const char *earlier)
+{
+    static const char key[] = "{\"step\":";
+    char path[TALLY_PATH_MOST];
+    TALLY_SCOPED char *later = NULL;
+    uint64_t first = UINT64_MAX;
+    size_t kept = 0, n;
+
+    TALLY_TRY(tally_metrics_visit_run(folder, "", find_first_step, &first));
+    for (const char *end; strncmp(earlier + kept, key, sizeof key - 1) == 0 &&
+                          strtoull(earlier + kept + sizeof key - 1, NULL, 10) < first &&
+                          (end = strchr(earlier + kept, '\n'));)
+        kept = (size_t)(end + 1 - earlier);
+    if (!kept) return TALLY_OK;
+    TALLY_SCOPED_STRBUF all = {0};
+
+    TALLY_TRY(tally_path(path, "%s/metrics.jsonl", folder));
+    TALLY_TRY(tally_file_read(path, SIZE_MAX / 2, &later, &n));
+    tally_strbuf_add(&all, earlier, kept);
+    tally_strbuf_add(&all, later, n);
+    TALLY_TRY(tally_strbuf_status(&all));
+    return tally_file_replace(path, all.at, all.n);
+}
+
+static tally_status copy_checkpoint(keeper *k)
+{
+    const request *q = k->request;
+    const plan *p = &k->plan;
+    char path[TALLY_PATH_MOST];
+    TALLY_SCOPED char *metrics = NULL;
+    size_t n;
+
+    TALLY_TRY(tally_path(path, "%s/metrics.jsonl", q->folder));
+    if (k->all && k->own.metrics_step)
+        TALLY_TRY(tally_file_read(path, SIZE_MAX / 2, &metrics, &n));
+    TALLY_TRY(make_room(k));
+    TALLY_TRY(restore_chosen(&k->disks, &k->transfer, k->all, p->checkpoint));
+    if (metrics) TALLY_TRY(prepend_metrics(q->folder, metrics));
+    if (q->step || !is_stale(p, &k->own, &k->states[k->disks.keepers->rank]))
+        return TALLY_OK;
+    /* A worker's disk would otherwise gain a checkpoint with each job. */
+    if (q->may_prune)
+        tally_checkpoint_prune(q->folder, UINT64_MAX, k->states[p->source].keep);
+    TALLY_TRY(tally_checkpoint_path(path, q->folder, p->checkpoint.step,
+                                    "/" TALLY_RECEIVED_NAME));
+    return tally_file_replace(path, "", 0);
+}
+
+/* Without a manifest, the newest checkpoint describes the run. */
+static tally_status copy_manifest(keeper *k)
+{
+    tally_comm *c = k->disks.keepers;
+    const int source = k->plan.source;
+    const uint64_t hash = k->states[source].manifest_hash;
+    const bool receives = k->states[c->rank].manifest_hash != hash;
+    char path[TALLY_PATH_MOST];
+
+    TALLY_TRY(tally_path(path, "%s/manifest.json", k->request->folder));
+    if (receives && !hash) remove(path);
+    TALLY_TRY(tally_barrier(c));
+    TALLY_TRY(transfer_open(
+        &k->transfer,
+        (transfer_link){c, k->request->folder, .tag = DISK_RESTORE_TAG, .window = 2}));
+    for (int disk = 0; c->rank == source && disk < c->size; disk++)
+        if (k->states[disk].manifest_hash != hash)
+            TALLY_TRY(file_sender_add(transfer_send_to(&k->transfer, disk), ".",
+                                      "manifest.json", NULL));
+    if (receives) TALLY_TRY(transfer_receive_from(&k->transfer, source));
+    return transfer_finish(&k->transfer, false);
+}
+
+static tally_status update_disk(keeper *k)
+{
+    TALLY_TRY(agree_on_plan(k));
+    if (k->plan.checkpoint.id) TALLY_TRY(copy_checkpoint(k));
+    return k->request->step ? TALLY_OK : copy_manifest(k);
+}
+
+/* ---- all ranks ---- */
+
+static tally_status update_disks(const request *q)
+{
+    keeper k = {q};
+    tally_folder *folder = NULL;
+    tally_status status = tally_folder_take(&folder, q->comm, q->folder);
+
+    if (status) return status;
+    status = disks_open(&k.disks, folder);
+    if (!status && k.disks.keepers && k.disks.count > 1) status = update_disk(&k);
+    /* After a failure of this rank alone, the others are still copying. */
+    if (!status || tally_error_agreed()) {
+        status = tally_agree(q->comm, status);
+        disks_close(&k.disks);
+    }
+    tally_folder_close(folder);
+    free(k.all);
+    free(k.states);
+    return status;
+}
+
+static tally_status reconcile(const request *q)
+{
+    tally_comm *c = q->comm;
+    const double limit = c->limit;
+    bool differ;
+
+    TALLY_TRY(compare_disks(q, &differ));
+    if (!differ) return TALLY_OK;
+    TALLY_TRY(tally_watch_open(
+        c, &(tally_watch_terms){STALL_SECONDS, .awaits_progress = true}));
+    if (tally_watch_has_thread(c)) c->limit = 0;
+    const tally_status status = update_disks(q);
+
+    tally_watch_close(c);
+    c->limit = limit;
+    return status;
+}
+
+/* Only a rank whose disk has the run can tell that a path names one of its checkpoints. */
+static tally_status find_run(tally_comm *c, const char *resume,
+                             char run[TALLY_PATH_MOST], char name[TALLY_PATH_MOST])
+{
+    char paths[2][TALLY_PATH_MOST] = {{0}};
+    tally_status looked = TALLY_OK;
+    const bool knows =
+        location_find_run(resume, paths[0], paths[1], &looked) && !looked;
+    uint64_t root = knows ? (uint64_t)c->rank + 1 : 0;
+
+    tally_error_clear();
+    TALLY_TRY(tally_path(run, "%s", knows ? paths[0] : resume));
+    TALLY_TRY(tally_all_reduce_once(c, &root, 1, TALLY_INT64, TALLY_LARGEST));
+    *name = '\0';
+    if (!root) return TALLY_OK;
+    TALLY_TRY(tally_broadcast(c, (int)root - 1, paths, sizeof paths));
+    TALLY_TRY(tally_path(name, "%s", paths[1]));
+    return knows ? TALLY_OK : tally_path(run, "%s", paths[0]);
+}
+
+tally_status reconcile_disks(tally_comm *c, const char *resume, const char *out,
+                             bool is_dry)
+{
+    char run[TALLY_PATH_MOST], name[TALLY_PATH_MOST];
+
+    TALLY_TRY(find_run(c, resume, run, name));
+    const char *number = strrchr(name, '-');
+    const uint64_t step = number ? strtoull(number + 1, NULL, 10) : 0;
+    const bool forks = out && strcmp(out, run) != 0;
+    tally_status status = reconcile(&(request){c, run, 0, is_dry, !*name});
+
+    if (!status && step) status = reconcile(&(request){c, run, step, is_dry});
+    /* The original of a new folder may be training, and change while the ranks compare it. */
+    if (!forks || (status && status != TALLY_BUSY)) return status;
+    tally_error_clear();
+    return reconcile(&(request){c, out, 0, is_dry, true});
+}
