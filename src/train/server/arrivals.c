@@ -9,9 +9,7 @@
  * With a lone server this order decides everything: which weights a gradient was taken
  * at, which rows it was of, and which weights it met.  So a run under mpirun, whose
  * order is chance, can be gone through again on simulated ranks, and ends with the same
- * weights, bit for bit, if the machine and the number of threads are alike.
- *
- * Runs that wrote version 1 rounded all replies stochastically, and so do their replays. */
+ * weights, bit for bit, if the machine and the number of threads are alike. */
 
 #include "train/server/arrivals.h"
 
@@ -58,11 +56,11 @@ static tally_status read_all(tally_arrivals *a, const char *path, FILE *file,
                              int workers)
 {
     char line[128];
-    int recorded = 0;
+    int version = 0, recorded = 0;
 
     if (!fgets(line, sizeof line, file) ||
-        sscanf(line, "tally arrivals %d, %d workers", &a->version, &recorded) != 2 ||
-        a->version < 1 || a->version > VERSION)
+        sscanf(line, "tally arrivals %d, %d workers", &version, &recorded) != 2 ||
+        version != VERSION)
         return TALLY_FAIL(FORMAT, "%s is not a recording of arrivals", path);
     if (recorded != workers)
         return TALLY_FAIL(MISMATCH, "%s was recorded with %d workers, this run has %d",
@@ -76,8 +74,7 @@ static tally_status read_all(tally_arrivals *a, const char *path, FILE *file,
 tally_status tally_arrivals_open(tally_arrivals *a, const char *record,
                                  const char *replay, int workers)
 {
-    *a = (tally_arrivals){
-        .path = record, .replays = replay != NULL, .version = VERSION, .in_flight = 1};
+    *a = (tally_arrivals){.path = record, .replays = replay != NULL, .in_flight = 1};
     if (replay) {
         FILE *file = fopen(replay, "r");
 
@@ -90,7 +87,7 @@ tally_status tally_arrivals_open(tally_arrivals *a, const char *record,
     if (!record) return TALLY_OK;
     a->file = fopen(record, "w");
     if (!a->file ||
-        fprintf(a->file, "tally arrivals %d, %d workers\n", a->version, workers) < 0)
+        fprintf(a->file, "tally arrivals %d, %d workers\n", VERSION, workers) < 0)
         return TALLY_FAIL(FILE, "cannot write %s: %s", record, strerror(errno));
     return TALLY_OK;
 }

@@ -26,7 +26,6 @@ typedef struct tally_arrivals {
     const char *path; /* borrowed: what is written */
     FILE *file;       /* owned; NULL: nothing is */
     bool replays;
-    int version;           /* of the recording that is replayed, or else the latest */
     tally_arrival *events; /* owned: what is followed */
     size_t count, room, next;
     int in_flight; /* the most among those, and at least 1 */

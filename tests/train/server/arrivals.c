@@ -112,15 +112,15 @@ Test(arrivals, a_recording_that_does_not_fit_is_refused)
 {
     expect_refused(NULL, TALLY_FILE, "cannot open");
     expect_refused("", TALLY_FORMAT, "is not a recording of arrivals");
-    expect_refused("tally arrivals 3, 2 workers\n", TALLY_FORMAT, "not a recording");
-    expect_refused("tally arrivals 1, 3 workers\n", TALLY_MISMATCH,
+    expect_refused("tally arrivals 1, 2 workers\n", TALLY_FORMAT, "not a recording");
+    expect_refused("tally arrivals 2, 3 workers\n", TALLY_MISMATCH,
                    "was recorded with 3 workers, this run has 2");
-    expect_refused("tally arrivals 1, 2 workers\npush 0\npull 1\n", TALLY_FORMAT,
+    expect_refused("tally arrivals 2, 2 workers\npush 0\npull 1\n", TALLY_FORMAT,
                    "line 3: expected");
-    expect_refused("tally arrivals 1, 2 workers\npush 2\n", TALLY_FORMAT,
+    expect_refused("tally arrivals 2, 2 workers\npush 2\n", TALLY_FORMAT,
                    "line 2: expected");
-    expect_refused("tally arrivals 1, 2 workers\npush 0\n", TALLY_MISMATCH,
+    expect_refused("tally arrivals 2, 2 workers\npush 0\n", TALLY_MISMATCH,
                    "the recording ends after 1 events");
-    expect_refused("tally arrivals 1, 2 workers\nback 1\n", TALLY_MISMATCH,
+    expect_refused("tally arrivals 2, 2 workers\nback 1\n", TALLY_MISMATCH,
                    "event 1 is for worker 1");
 }

@@ -52,7 +52,7 @@ static tally_status open_coding(tally_store *s)
     TALLY_TRY(tally_coding_open(&s->coding, s->job, longest, s->slice.count));
     if (!s->coding.coded) return TALLY_OK;
     TALLY_TRY(server_plugins_load(s));
-    if (s->arrivals.version > 1) tally_coding_prefer_nearest(&s->coding);
+    tally_coding_prefer_nearest(&s->coding);
     s->piece_at = tally_arena_allocate(arena, s->piece_count, sizeof *s->piece_at);
     for (size_t k = 0; s->piece_at && k < s->piece_count; k++) {
         s->piece_at[k] = bytes;
