@@ -4,6 +4,7 @@
 
 #include "tally/collective.h"
 
+#include "base/scalar.h"
 #include "base/stop.h"
 #include "train/learner/learner.h"
 
@@ -32,7 +33,7 @@ uint64_t step_reporter_done(const step_reporter *r)
 
 uint64_t step_reporter_total(const step_reporter *r)
 {
-    return r->run->steps;
+    return tally_max(r->run->step, r->run->steps); /* a resume may ask for fewer */
 }
 
 bool step_reporter_wants_stop(const step_reporter *r)
@@ -42,7 +43,7 @@ bool step_reporter_wants_stop(const step_reporter *r)
 
 void step_reporter_announce(step_reporter *r, uint64_t completed)
 {
-    r->completed = completed < r->run->steps ? completed : r->run->steps;
+    r->completed = tally_min(completed, step_reporter_total(r));
 }
 
 /* Any other failure is returned, and must not be marked as agreed: the workers do not know it. */
