@@ -8,6 +8,7 @@
 
 #include "base/digits.h"
 #include "base/system/running_clock.h"
+#include "comm/job_ranks.h"
 #include "comm/nodes.h"
 #include "comm/pieces.h"
 #include "comm/progress.h"
@@ -224,11 +225,11 @@ static const tally_request *first_active(tally_request *const *r, size_t n)
     return NULL;
 }
 
-static tally_status give_up(const tally_request *r, double lasted)
+static tally_status give_up(const tally_comm *c, const tally_request *r, double lasted)
 {
     char who[32] = "any rank";
 
-    if (r->peer >= 0) snprintf(who, sizeof who, "rank %d", r->peer);
+    if (r->peer >= 0) snprintf(who, sizeof who, "rank %d", tally_job_rank(c, r->peer));
     return TALLY_FAIL(
         NETWORK,
         "no message from %s for %s s: a rank has failed or is unreachable, and the "
@@ -260,7 +261,7 @@ static tally_status wait_reporting(tally_comm *c, tally_request *const *r, size_
         } while (!c->ops->spend && tally_running_part(tally_now(c) - start) < lasted);
         if (tells(c))
             c->stalled(c->stalled_context, c, first->peer, first->tag, lasted);
-        if (last) return give_up(first, lasted);
+        if (last) return give_up(c, first, lasted);
     }
 }
 

@@ -65,6 +65,7 @@ void tally_nodes_close(tally_nodes *nodes)
 {
     if (nodes && nodes->reduce_cache) nodes->close_reduce_cache(nodes->reduce_cache);
     if (nodes) free(nodes->sites);
+    if (nodes) free(nodes->job_rank);
     free(nodes);
 }
 

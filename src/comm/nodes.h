@@ -15,6 +15,7 @@ typedef struct tally_nodes {
     /* Of a communicator's topology; see network.h. */
     tally_network network;     /* no ranks: it was never set */
     struct tally_nodes *sites; /* owned: the ranks by site; NULL: one site */
+    int *job_rank;             /* owned: see job_ranks.h; NULL: the same numbers */
     /* What tally_all_reduce keeps between calls; tally_comm is public and cannot grow. */
     struct reduce_cache *reduce_cache;
     void (*close_reduce_cache)(struct reduce_cache *cache);

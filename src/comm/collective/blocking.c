@@ -14,6 +14,7 @@
 #include "comm/collective/records/delta.h"
 #include "comm/collective/records/fold.h"
 #include "comm/comm.h"
+#include "comm/job_ranks.h"
 #include "comm/pieces.h"
 #include "comm/progress.h"
 #include "comm/two_level.h"
@@ -269,8 +270,9 @@ static tally_status spread_sentence(tally_comm *c, int rank, tally_status worst)
     if (c->rank == rank && plain)
         snprintf(e.sentence, sizeof e.sentence, "%s", tally_error_sentence());
     else if (c->rank == rank)
-        snprintf(e.sentence, sizeof e.sentence, "rank %d: %.*s", rank,
-                 TALLY_SENTENCE_MOST - 32, tally_error_sentence());
+        snprintf(e.sentence, sizeof e.sentence, "rank %d: %.*s",
+                 tally_job_rank(c, rank), TALLY_SENTENCE_MOST - 32,
+                 tally_error_sentence());
     TALLY_TRY(tally_broadcast(c, rank, &e, sizeof e));
     if (c->rank != rank) tally_error_clear();
     return tally_error_set_cause(tally_error_adopt(worst, e.sentence), e.cause);

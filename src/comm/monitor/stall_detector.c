@@ -134,6 +134,11 @@ static void post(const stall_detector *d, int to, message_kind kind, uint32_t va
         d->config.ops->send(d->config.context, to, header, sizeof header);
 }
 
+static int number_of(const stall_detector *d, int rank)
+{
+    return d->config.job_ranks ? d->config.job_ranks[rank] : rank;
+}
+
 static void enter(stall_detector *d, phase next, double due)
 {
     d->phase = next;
@@ -192,7 +197,7 @@ static void warn_of_missing_heartbeats(stall_detector *d)
             sentence, sizeof sentence,
             "no heartbeat of rank %d has arrived; if a firewall drops UDP, lost ranks "
             "are found later, and workers do not help to evaluate",
-            r);
+            number_of(d, r));
         d->config.ops->warn(d->config.context, sentence);
     }
 }
@@ -218,7 +223,8 @@ static tally_survey answers_of(const stall_detector *d)
 {
     const survey_state *s = &d->survey;
 
-    return (tally_survey){d->config.size, s->rows, s->hosts, s->fates};
+    return (tally_survey){d->config.size, s->rows, s->hosts, s->fates,
+                          d->config.job_ranks};
 }
 
 /* The option whose limit the ranks have exceeded; NULL: the run continues. */
@@ -348,8 +354,8 @@ static void conclude_abort(stall_detector *d)
 {
     char sentence[80];
 
-    snprintf(sentence, sizeof sentence,
-             "rank %d ends the run; the state of each rank:", d->config.rank);
+    snprintf(sentence, sizeof sentence, "rank %d ends the run; the state of each rank:",
+             number_of(d, d->config.rank));
     if (!is_cut_off(d)) print(d, sentence);
     allow_abort(d);
 }

@@ -38,6 +38,7 @@ typedef struct stall_detector_config {
     bool awaits_progress; /* no timeout while some rank computes or receives messages */
     const stall_detector_ops *ops;
     void *context;
+    const int *job_ranks; /* borrowed: as in a tally_survey */
 } stall_detector_config;
 
 /* The state of the detector's own rank at a tick. */

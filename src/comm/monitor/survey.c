@@ -27,12 +27,17 @@ static bool one_host(const tally_survey *s)
     return true;
 }
 
+static int number_of(const tally_survey *s, int r)
+{
+    return s->job_ranks ? s->job_ranks[r] : r;
+}
+
 /* "rank 2 on node7"; "rank 2" where all are on one host. */
 static void name_rank(const tally_survey *s, int r, char text[96])
 {
     bool alone = one_host(s);
 
-    snprintf(text, 96, "rank %d%s%.64s", r, alone ? "" : " on ",
+    snprintf(text, 96, "rank %d%s%.64s", number_of(s, r), alone ? "" : " on ",
              alone ? "" : s->hosts[r]);
 }
 
@@ -186,13 +191,14 @@ static const char *fate_of(const tally_survey *s)
 static void describe_wait(const tally_survey *s, int r, char text[160])
 {
     const tally_row *row = &s->rows[r];
-    size_t used = (size_t)snprintf(text, 160, "rank %d has waited %s s ", r,
-                                   TALLY_DIGITS(row->waited, 3));
+    size_t used = (size_t)snprintf(text, 160, "rank %d has waited %s s ",
+                                   number_of(s, r), TALLY_DIGITS(row->waited, 3));
 
     if (!row->apart)
         snprintf(text + used, 160 - used, "in \"%s\"", row->acts[0].text);
     else if (row->peer >= 0)
-        snprintf(text + used, 160 - used, "for a message from rank %d", row->peer);
+        snprintf(text + used, 160 - used, "for a message from rank %d",
+                 number_of(s, row->peer));
     else
         snprintf(text + used, 160 - used, "for a message");
 }
@@ -261,7 +267,7 @@ static tally_status tell_late(const tally_survey *s, char *sentence, size_t most
              !is_waiting(s, first) ? late > 1 ? "are computing" : "is computing"
              : late > 1            ? "are waiting elsewhere"
                                    : "is waiting elsewhere",
-             waiter, TALLY_DIGITS(s->rows[waiter].waited, 3));
+             number_of(s, waiter), TALLY_DIGITS(s->rows[waiter].waited, 3));
     return TALLY_NETWORK;
 }
 
@@ -346,7 +352,7 @@ static void describe(const tally_survey *s, int r, char text[64])
         snprintf(text, 64, "computing, %s s", TALLY_DIGITS(row->idle, 3));
     else if (row->peer >= 0)
         snprintf(text, 64, "waiting %s s for rank %d", TALLY_DIGITS(row->waited, 3),
-                 row->peer);
+                 number_of(s, row->peer));
     else
         snprintf(text, 64, "waiting %s s", TALLY_DIGITS(row->waited, 3));
 }
@@ -359,9 +365,9 @@ static bool add_line(const tally_survey *s, int r, char *text, size_t most,
 
     if (*used >= most) return false;
     describe(s, r, what);
-    return tally_text_append(text, most, used, "  %5d  %-16.32s %12llu  %-28s %s\n", r,
-                             s->hosts[r], (unsigned long long)row->number, what,
-                             row->acts[0].text);
+    return tally_text_append(text, most, used, "  %5d  %-16.32s %12llu  %-28s %s\n",
+                             number_of(s, r), s->hosts[r],
+                             (unsigned long long)row->number, what, row->acts[0].text);
 }
 
 /* They are the same on all ranks, which the number before says how far they came. */

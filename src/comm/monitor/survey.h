@@ -36,6 +36,7 @@ typedef struct tally_survey {
     const tally_row *rows;          /* one a rank */
     char (*hosts)[TALLY_HOST_NAME]; /* one a rank */
     const tally_fate *fates;        /* one a rank */
+    const int *job_ranks;           /* that messages name; NULL: the same numbers */
 } tally_survey;
 
 /* One sentence that says what holds up the run: ranks that called different

@@ -2,10 +2,12 @@
 
 #include "run/auto/hosts.h"
 
+#include "base/allocation.h"
 #include "base/declaration.h"
 #include "comm/collective/blocking.h"
 #include "comm/collective/reduce.h"
 #include "comm/comm.h"
+#include "comm/job_ranks.h"
 #include "comm/measurement.h"
 #include "comm/monitor/watch.h"
 #include "comm/nodes.h"
@@ -61,17 +63,22 @@ static void move_run(tally_run *run, tally_comm *to)
     run->comm = to;
 }
 
-/* Moves the run to a part of its communicator, in which the ranks are ordered by key.  No time limit
+/* Moves the run to a part of its communicator, which has these ranks in this order.  No time limit
  * applies to the job's communicator, on which idle ranks wait for the whole run. */
-static tally_status split_run(tally_run *run, bool is_idle, int key)
+static tally_status split_run(tally_run *run, bool is_idle, const int *members)
 {
     run_internals *in = run_internals_of(run);
     tally_comm *from = run->comm, *part;
+    int key = 0;
 
+    while (members[key] != from->rank)
+        key++;
     if (run->watched)
         tally_watch_close(from); /* the run opens another on its own ranks */
     run->watched = false;
     TALLY_TRY(tally_comm_split(from, is_idle, key, &part));
+    const tally_status status = tally_job_ranks_inherit(part, from, members);
+
     move_run(run, part);
     tally_stall_close(&in->stall);
     tally_stall_open(&in->stall, part, &run->observer, &run->step, from->patience);
@@ -81,7 +88,7 @@ static tally_status split_run(tally_run *run, bool is_idle, int key)
     if (from != in->job_comm) tally_comm_close(from);
     in->facts.ranks = in->facts.workers = part->size;
     in->facts.hosts = part->nodes;
-    return TALLY_OK;
+    return status;
 }
 
 tally_status auto_open_hosts(tally_run *run, tally_comm *sorted)
@@ -95,10 +102,34 @@ tally_status auto_open_hosts(tally_run *run, tally_comm *sorted)
     if (!in->choice.idle_ranks) return TALLY_OK;
     TALLY_TRY(tally_gather_new(run->comm, &is_idle, sizeof is_idle, &in->is_idle));
     TALLY_TRY(count_idle_ranks(run, is_idle));
-    return split_run(run, is_idle, run->comm->rank);
+    TALLY_SCOPED int *members =
+        tally_allocate((size_t)run->comm->size, sizeof *members);
+
+    if (!members) return TALLY_FAIL(MEMORY, "no memory for %d ranks", run->comm->size);
+    for (int r = 0, count = 0; r < run->comm->size; r++)
+        if (in->is_idle[r] == is_idle) members[count++] = r;
+    return split_run(run, is_idle, members);
 }
 
-/* The workers keep their order, since neighbors share blocks of data. */
+/* The first hosts take the servers in turn.  The workers keep their order, since neighbors share blocks
+ * of data. */
+static tally_status put_servers_first(tally_run *run, int hosts)
+{
+    const tally_comm *c = run->comm;
+    const tally_nodes *t = c->topology;
+    TALLY_SCOPED int *members = tally_allocate((size_t)c->size, sizeof *members);
+    int count = 0;
+
+    if (!members) return TALLY_FAIL(MEMORY, "no memory for %d ranks", c->size);
+    for (int turn = 0; turn < run->holders; turn++)
+        if (turn / hosts < tally_nodes_width(t, turn % hosts))
+            members[count++] = tally_nodes_rank(t, turn % hosts, turn / hosts);
+    for (int r = 0; r < c->size; r++)
+        if (t->node[r] >= hosts || t->place[r] * hosts + t->node[r] >= run->holders)
+            members[count++] = r;
+    return split_run(run, false, members);
+}
+
 tally_status auto_spread_servers(tally_run *run, tally_status earlier)
 {
     tally_comm *c = run->comm;
@@ -114,11 +145,9 @@ tally_status auto_spread_servers(tally_run *run, tally_status earlier)
     TALLY_TRY(tally_comm_explore(c));
     TALLY_TRY(tally_network_measure(c));
     const tally_network net = tally_network_of(c);
-    const int hosts = server_count_hosts(&net), host = c->topology->node[c->rank];
-    const int turn =
-        host < hosts ? c->topology->place[c->rank] * hosts + host : c->size;
+    const int hosts = server_count_hosts(&net);
 
-    return hosts > 1 ? split_run(run, false, (int)fmin(turn, run->holders)) : TALLY_OK;
+    return hosts > 1 ? put_servers_first(run, hosts) : TALLY_OK;
 }
 
 /* Closing a communicator is collective, and would wait for a rank that has died. */

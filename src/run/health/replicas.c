@@ -13,6 +13,7 @@
 
 #include "base/allocation.h"
 #include "base/status.h"
+#include "comm/job_ranks.h"
 #include "run/setup/stages.h"
 
 #include <stdio.h>
@@ -73,8 +74,8 @@ static tally_status find_tensor(tally_run *run, int right, size_t *first)
 }
 
 /* "rank 2", "ranks 2 and 5", "ranks 2, 5 and 6"; after so many, "and others". */
-static void list_ranks(const uint64_t *hash, int size, int right, int first,
-                       char text[256])
+static void list_ranks(const tally_comm *crew, const uint64_t *hash, int size,
+                       int right, int first, char text[256])
 {
     int wrong = 0, told = 0;
     size_t used;
@@ -90,7 +91,8 @@ static void list_ranks(const uint64_t *hash, int size, int right, int first,
             snprintf(text + used, 256 - used, " and others");
             return;
         }
-        used += (size_t)snprintf(text + used, 256 - used, "%s %d", before, first + r);
+        used += (size_t)snprintf(text + used, 256 - used, "%s %d", before,
+                                 tally_job_rank(crew, first + r));
         told++;
     }
 }
@@ -120,7 +122,7 @@ static tally_status settle(tally_run *run, const uint64_t *hash, bool repair)
 
     TALLY_TRY(tally_broadcast(replicas_of(run), 0, &right, sizeof right));
     TALLY_TRY(find_tensor(run, right, &first));
-    list_ranks(hash, replicas_of(run)->size, right, base, ranks);
+    list_ranks(run->crew, hash, replicas_of(run)->size, right, base, ranks);
     const char *tensor = first < run->f->layout.count
                              ? run->f->layout.tensors[first].name
                              : "an unknown tensor";
@@ -128,7 +130,8 @@ static tally_status settle(tally_run *run, const uint64_t *hash, bool repair)
         sentence, sizeof sentence,
         "after step %llu %s hold%s different weights than rank %d, first in %s%s",
         (unsigned long long)run->step, ranks,
-        strchr(ranks, ' ') - ranks == 4 ? "s" : "", base + right, tensor,
+        strchr(ranks, ' ') - ranks == 4 ? "s" : "",
+        tally_job_rank(run->crew, base + right), tensor,
         repair
             ? "; they are replaced by the weights and shared state of that rank"
             : "; --resync broadcast would continue with the weights of the majority");

@@ -8,6 +8,7 @@
 
 #include "base/digits.h"
 #include "base/option.h"
+#include "comm/job_ranks.h"
 #include "comm/monitor/watch.h"
 #include "comm/transport/virtual/pool.h"
 #include "run/plan/request.h"
@@ -34,12 +35,13 @@ static void report_wait(void *context, tally_comm *c, int peer, int tag, double 
 
     if ((m->collective && tally_watch_ask(c)) || !m->observer->warned || !speaks(c))
         return;
-    if (peer >= 0) snprintf(who, sizeof who, "rank %d", peer);
+    if (peer >= 0) snprintf(who, sizeof who, "rank %d", tally_job_rank(c, peer));
     snprintf(
         message, sizeof message,
         "rank %d has waited %s s for %s in step %llu (%s); it may be slow, stopped "
         "or dead",
-        c->rank, TALLY_DIGITS(seconds, 3), who, (unsigned long long)*m->step + 1,
+        tally_job_rank(c, c->rank), TALLY_DIGITS(seconds, 3), who,
+        (unsigned long long)*m->step + 1,
         tag / 4096 == TALLY_EXCHANGE ? "exchange" : "control");
     m->observer->warned(m->observer->context, message);
 }

@@ -1,6 +1,7 @@
 /* distribution.c — opens what distributes a run over ranks. */
 
 #include "comm/comm.h"
+#include "comm/job_ranks.h"
 #include "comm/nodes.h"
 #include "comm/two_level.h"
 #include "optim/clip/clip.h"
@@ -257,7 +258,7 @@ tally_status run_open_holders(tally_run *run)
     run->crew = c;
     if (run->holders == c->size) return TALLY_OK;
     TALLY_TRY(tally_comm_split(c, holds ? 0 : 1, c->rank, &run->crew));
-    if (holds) return TALLY_OK;
+    if (holds) return tally_job_ranks_inherit(run->crew, c, NULL);
     tally_comm_close(run->crew);
     run->crew = NULL;
     return TALLY_OK;

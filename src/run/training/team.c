@@ -19,6 +19,7 @@
 #include "base/scalar.h"
 #include "comm/collective/butterfly/merge.h"
 #include "comm/comm.h"
+#include "comm/job_ranks.h"
 #include "comm/monitor/watch.h"
 #include "comm/network.h"
 #include "comm/progress_on_demand.h"
@@ -193,7 +194,7 @@ static tally_status await_holder(const tally_run *run, tally_request *r)
         NETWORK,
         "server rank %d has been silent for %g s: it counts as lost, and the run "
         "ends; continue from the last checkpoint with --resume",
-        holder_of(run), limit);
+        tally_job_rank(run->comm, holder_of(run)), limit);
 }
 
 static tally_status receive_values(const tally_run *run, tally_real *values,

@@ -16,6 +16,7 @@
  * those of lockstep with exchange ordered. */
 
 #include "base/declaration.h"
+#include "comm/job_ranks.h"
 #include "parallel/plugin/context.h"
 #include "train/observer.h"
 #include "train/server/store/plugins.h"
@@ -257,8 +258,9 @@ static tally_status open(tally_run *run)
         run->comm->rank < run->comm->size - run->workers)
         return TALLY_FAIL(
             OPTION, "attack %s: rank %d is a server; the workers are ranks %d to %d",
-            run->attack.ops->about.name, run->comm->rank, run->holders,
-            run->comm->size - 1);
+            run->attack.ops->about.name, tally_job_rank(run->comm, run->comm->rank),
+            tally_job_rank(run->comm, run->holders),
+            tally_job_rank(run->comm, run->comm->size - 1));
     if (run->comm->rank == 0) TALLY_TRY(check_replay(&job));
     TALLY_TRY(server_plugins_open(&job));
     return tally_store_open_state(&job, &run->trainer_state);

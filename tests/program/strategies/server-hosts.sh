@@ -40,6 +40,7 @@ holds "seconds < 1.5 * $together"
 # Ranks of an attack or a fault are those of the job: 1 works, and 4 serves.
 train "${servers[@]}" --comm $nodes,fault=kill@150,fault_rank=1
 holds 'lost_workers == 1'
+grep -q "worker rank 1 has been silent" "$work/said" || fail "another number: $(cat "$work/said")"
 train "${servers[@]}" --comm $nodes --consistency bsp --attack straggler:ranks=1,seconds=1
 holds 'seconds > 20'
 train "${servers[@]}" --comm $nodes --consistency bsp --attack straggler:ranks=4,seconds=1

@@ -101,7 +101,7 @@ tally_status tally_store_give_up(tally_store *s, tally_client *p)
             NETWORK,
             "worker rank %d has been silent for %s s; with %d servers that %s the "
             "run cannot continue without it (with servers=1 it can); use --resume",
-            p->rank, TALLY_DIGITS(s->job->patience, 3), s->servers,
+            p->tale->rank, TALLY_DIGITS(s->job->patience, 3), s->servers,
             s->consistency->need ? "aggregate gradients" : "are also workers");
     lose(s, p);
     s->changed = true;
@@ -109,7 +109,7 @@ tally_status tally_store_give_up(tally_store *s, tally_client *p)
     TALLY_TRY(record_event(s, TALLY_LOST, p));
     tally_store_warn(
         s, "worker rank %d has been silent for %s s: it counts as lost, and %s",
-        p->rank, TALLY_DIGITS(s->job->patience, 3),
+        p->tale->rank, TALLY_DIGITS(s->job->patience, 3),
         tally_sampler_is_partitioned(s->job->sampler) && !s->consistency->need
             ? "the run continues without its part of --shards, which the model may forget"
             : "its samples go to the other workers");
@@ -153,7 +153,8 @@ tally_status tally_store_take_back(tally_store *s, tally_client *p)
     welcome(s, p);
     s->changed = true;
     TALLY_TRY(announce_loss(s, p, true));
-    tally_store_warn(s, "rank %d has responded again and rejoins the run", p->rank);
+    tally_store_warn(s, "rank %d has responded again and rejoins the run",
+                     p->tale->rank);
     return record_event(s, TALLY_BACK, p);
 }
 

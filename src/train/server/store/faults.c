@@ -69,7 +69,7 @@ tally_status tally_store_refuse(tally_store *s, tally_client *p, const char *fau
 
     if (p->tale->refused++ < 3)
         tally_store_warn(s, "push %llu of rank %d %s: rejected",
-                         (unsigned long long)p->clock, p->rank, fault);
+                         (unsigned long long)p->clock, p->tale->rank, fault);
     s->tale->refused++;
     s->fault = fault;
     s->in_vain++;
@@ -81,7 +81,7 @@ tally_status tally_store_refuse(tally_store *s, tally_client *p, const char *fau
     if (!tally_tickets_has(&s->tickets, tally_push_turn(&p->push)))
         return TALLY_FAIL(NETWORK,
                           "a push of rank %d %s; only server 0 can recover from that",
-                          p->rank, fault);
+                          p->tale->rank, fault);
     if (s->consistency->need) return tally_store_gather_nothing(s, p);
     tally_tickets_settle(&s->tickets, tally_push_turn(&p->push));
     return s->consistency->rejected ? s->consistency->rejected(s, p) : TALLY_OK;

@@ -4,6 +4,7 @@
  * the reply, and one more for each further batch in flight or when gradients are gathered.
  * Compressed pushes that are used at once are all decoded into one slice, which stays in the cache. */
 
+#include "comm/job_ranks.h"
 #include "train/server/store/serve.h"
 #include "train/server/worker/local.h"
 
@@ -50,7 +51,7 @@ static void open_client(tally_store *s, int m)
     p->turn_length = local ? local->turn(s->job->consistency_options) : 1;
     p->turn = (tally_turn){s->tickets.first + (uint64_t)m, p->turn_length};
     p->tale = &s->tale->worker[m];
-    p->tale->rank = p->rank;
+    p->tale->rank = tally_job_rank(s->job->comm, p->rank);
     open_vectors(s, p);
     p->pieces = tally_arena_allocate(&s->arena, s->piece_count, sizeof *p->pieces);
     if (s->consistency->need)

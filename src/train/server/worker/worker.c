@@ -18,6 +18,7 @@
 #include "base/system/clock.h"
 #include "base/system/mapped_files.h"
 #include "comm/comm.h"
+#include "comm/job_ranks.h"
 #include "comm/monitor/trace.h"
 #include "kernels/vector/arrays.h"
 #include "model/buffers.h"
@@ -171,7 +172,7 @@ static tally_status look_for_silence(worker *w)
                           "server rank %d has been silent for %s s: it counts as "
                           "lost, and the run ends; continue from the last checkpoint "
                           "with --resume",
-                          s, TALLY_DIGITS(silent, 3));
+                          tally_job_rank(w->job->comm, s), TALLY_DIGITS(silent, 3));
     }
     return TALLY_OK;
 }
