@@ -8,6 +8,8 @@
  *                makes all ranks exit, by default not while some rank makes progress
  *     death      a launcher may let the others outlive a rank.  Only its own host knows that it is
  *                dead, so a waiting rank there leads a survey, which ends a run that needs all ranks
+ *     loss       a run that may lose some ranks needs others, such as its servers.  If the heartbeats of
+ *                one of those stop, each of the others leads a survey, which ends the run
  *     abort      a rank that aborts prints the table of a single, short round
  *
  * A rank makes progress if it receives a message, or if its CPU clock advances outside a wait, so no
@@ -227,6 +229,16 @@ static tally_survey answers_of(const stall_detector *d)
                           d->config.job_ranks};
 }
 
+/* With `rows`, only a rank that has not answered counts. */
+static bool lacks_required_rank(const stall_detector *d, const tally_row *rows)
+{
+    for (int r = 0; r < d->own.required; r++)
+        if (r != d->config.rank && !(rows && rows[r].answered) &&
+            stall_detector_heartbeat_age(d, r) >= d->own.required_silence)
+            return true;
+    return false;
+}
+
 /* The option whose limit the ranks have exceeded; NULL: the run continues. */
 static const char *exceeded_limit(const stall_detector *d, tally_status status)
 {
@@ -239,6 +251,7 @@ static const char *exceeded_limit(const stall_detector *d, tally_status status)
         age = fmax(age, rows[r].age);
         stalled = fmin(stalled, rows[r].stalled);
     }
+    if (lacks_required_rank(d, rows)) return "stall-timeout";
     if (d->survey.missing && age >= d->own.max_silence)
         return age < timeout ? "stall-timeout" : "timeout";
     if (age >= timeout && (!d->config.awaits_progress || status == TALLY_MISMATCH))
@@ -465,7 +478,8 @@ static void end_round(stall_detector *d, double now)
 
     if (d->purpose == ABORT) {
         conclude_abort(d);
-    } else if (++s->rounds > 1 && tally_survey_holds(&answers, s->previous)) {
+    } else if (++s->rounds > 1 && (tally_survey_holds(&answers, s->previous) ||
+                                   lacks_required_rank(d, s->rows))) {
         conclude(d, false, now);
     } else if (s->rounds == MAX_ROUNDS) {
         conclude(d, true, now);
@@ -640,7 +654,8 @@ double stall_detector_tick(stall_detector *d, const rank_sample *sample, double 
     if (d->own.is_aborting && !d->has_begun_abort && d->phase != EXITING) {
         d->has_begun_abort = true;
         if (!begin_survey(d, ABORT, now)) allow_abort(d);
-    } else if (d->phase == IDLE && finds_dead_rank(d, now)) {
+    } else if (d->phase == IDLE &&
+               (finds_dead_rank(d, now) || lacks_required_rank(d, NULL))) {
         lead(d, TIMEOUT, now);
     } else if (d->phase == IDLE) {
         const purpose why = next_alarm(d, now);

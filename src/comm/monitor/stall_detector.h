@@ -56,6 +56,9 @@ typedef struct rank_sample {
         max_silence; /* a wait this long ends the run if some rank does not respond */
     int receivers;   /* the first so many ranks get heartbeats */
     double period;   /* between heartbeats */
+    /* The run ends if one of the first so many ranks has been silent for so many seconds. */
+    int required;
+    double required_silence;
 } rank_sample;
 
 tally_status stall_detector_open(stall_detector **d,

@@ -56,6 +56,10 @@ void tally_watch_limit_silence(tally_comm *c, double seconds);
  * unless that has been blocked without using the CPU for the timeout. */
 void tally_watch_send_heartbeats(tally_comm *c, int receivers, double stall_timeout);
 
+/* From now on the run ends if the heartbeats of one of the first so many ranks stop for these seconds,
+ * whatever this rank does. */
+void tally_watch_require(tally_comm *c, int ranks, double seconds);
+
 /* Whether the thread has never got a heartbeat of that rank. */
 bool tally_watch_lacks_heartbeats(const tally_comm *c, int rank);
 

@@ -42,8 +42,6 @@
 
 enum { SCORE, CANCEL, RELEASE };
 
-enum { HOLDER_TIMEOUT_FACTOR = 4 }; /* times --stall-timeout */
-
 typedef struct order {
     int kind, sampler_size;
     bool has_auc, is_ragged;

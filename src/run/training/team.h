@@ -6,6 +6,9 @@
 #include "run/training/auc.h"
 #include "run/training/subset.h"
 
+/* A rank that holds weights is lost after a silence of so many times --stall-timeout. */
+enum { HOLDER_TIMEOUT_FACTOR = 4 };
+
 /* One holder's samples of an evaluation. */
 typedef struct scoring {
     tally_run *run;

@@ -56,6 +56,7 @@ typedef struct scenario {
     double max_silence;  /* 0: the timeout */
     double stall;        /* --stall-timeout; 0: no rank asks for warnings */
     bool heartbeats;     /* to rank 0 */
+    int servers;         /* the first so many ranks get heartbeats, and need each other */
     bool needs_all;      /* a dead rank ends the run */
     bool is_killed;      /* the launcher ends all ranks once one has exited */
     uint8_t kernel_size; /* a rank sees the processes of a host of so many; 0: all */
@@ -152,7 +153,9 @@ static rank_sample sample_of(node *n)
                          .max_silence = s->max_silence ? s->max_silence
                                         : s->timeout   ? s->timeout
                                                        : 600,
-                         .receivers = s->heartbeats,
+                         .receivers = s->servers ? s->servers : s->heartbeats,
+                         .required = n->rank < s->servers ? s->servers : 0,
+                         .required_silence = 4 * s->stall,
                          .period = s->stall / HEARTBEATS_PER_STALL_TIMEOUT};
 }
 
@@ -570,6 +573,14 @@ Test(stall_detector, heartbeats_tell_slow_ranks_from_lost_ones)
          .stall = 5, .heartbeats = true, .seconds = 100, .lost = 2, .lost_at = 25},
         {"a blocked worker", 3, {{COMPUTES}}, {{1, {{COMPUTES}, {BLOCKS, 20}}}},
          .stall = 5, .heartbeats = true, .seconds = 700, .lost = 1, .lost_at = 625},
+        {"the first server dies", 3, {{COMPUTES}}, {{0, {{COMPUTES}, {IS_DEAD, 20}}}},
+         .stall = 5, .servers = 2, .seconds = 39, .delay = 4, .code = TALLY_NETWORK, .prints = 1,
+         .says = "tally: rank 0 *not respond*; the run ends (--stall-timeout)*"},
+        {"a later server dies", 3, {{POLLS}}, {{1, {{POLLS}, {IS_DEAD, 20}}}},
+         .stall = 5, .servers = 2, .seconds = 39, .delay = 4, .code = TALLY_NETWORK, .prints = 1,
+         .says = "tally: rank 1 *not respond*; the run ends (--stall-timeout)*"},
+        {"two servers outlive a worker", 3, {{COMPUTES}}, {{2, {{COMPUTES}, {IS_DEAD, 20}}}},
+         .stall = 5, .servers = 2, .seconds = 100},
         {"without UDP, a slow worker stays", 3, {{COMPUTES}}, .loss_percent = 100,
          .stall = 5, .heartbeats = true, .seconds = 590, .warnings = 1,
          .says = "warning: no heartbeat of rank 1 has arrived; *"},
