@@ -24,12 +24,12 @@
 #include "run/plan/request.h"
 #include "run/resume/flags.h"
 #include "run/resume/method.h"
+#include "run/resume/repeated.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <xxhash.h>
 
 /* The folder may have moved, the communicator is that of this start, and a trace is that of one
  * process. */
@@ -315,42 +315,36 @@ static tally_status apply_flags(tally_run *request, const char *folder,
     return load_options(request, folder, kept, earlier, changed);
 }
 
-/* Keeps only the settings of these options, or only the others. */
-static void filter_settings(settings *s, const char *options, bool keeps)
+static void remove_settings(settings *s, const char *options)
 {
     size_t kept = 0;
 
     for (size_t i = 0; i < s->count; i++)
-        if (tally_config_field_is_of(s->at[i].name, options) == keeps)
-            s->at[kept++] = s->at[i];
+        if (!tally_config_field_is_of(s->at[i].name, options)) s->at[kept++] = s->at[i];
     s->count = kept;
 }
 
-/* Appends the hash of a command, unless the list has it: then it returns true.  A command that only
- * says where the run and its data are is not remembered. */
-static bool remember_command(tally_strbuf *commands, json_t *flags)
+/* The run's flags stay as they were typed, but with the new paths. */
+static tally_status apply_repeated(tally_run *request, const char *folder,
+                                   const json_t *description, repetition kind,
+                                   const json_t *flags)
 {
-    bool counts = false;
-    uint64_t sum = 0;
-    const char *name;
-    char hash[18];
-    json_t *value;
+    settings *s = request->config;
+    json_auto_t *moved = json_copy(stored_flags(description));
 
-    json_object_foreach(flags, name, value)
-    {
-        if (tally_config_field_is_of(name, PLACEMENT_OPTIONS)) continue;
-        counts |= !tally_config_field_is_of(name, "data");
-        sum += XXH3_64bits_withSeed(json_string_value(value), json_string_length(value),
-                                    XXH3_64bits(name, strlen(name)));
-    }
-    snprintf(hash, sizeof hash, " %016" PRIx64, sum);
-    if (strstr(tally_strbuf_text(commands).at, hash + 1)) return true;
-    if (counts) tally_strbuf_add_text(commands, hash + !commands->n);
-    return false;
+    TALLY_TRY(repeated_keep_paths(s, kind,
+                                  reads_model_file(flags, "model") ? PLACEMENT_OPTIONS
+                                      " model"
+                                                                   : PLACEMENT_OPTIONS,
+                                  json_object_get(description, "options"), moved));
+    TALLY_TRY(apply_flags(request, folder, description));
+    return !moved || json_equal(moved, stored_flags(description))
+               ? TALLY_OK
+               : keep_flags(s, moved);
 }
 
 /* A job script must not undo a later change, so a command that the run has seen loses its flags, except
- * a model's file.  Until a run is resumed, its flags are its only command. */
+ * a model's file and new paths of its inputs.  Until a run is resumed, its flags are its only command. */
 tally_status request_prepare_resumed(tally_run *request, const char *folder,
                                      const json_t *description)
 {
@@ -360,17 +354,14 @@ tally_status request_prepare_resumed(tally_run *request, const char *folder,
     TALLY_SCOPED_STRBUF commands = {0};
 
     tally_strbuf_add_text(&commands, tally_json_text_at(description, "commands"));
-    if (!commands.n) remember_command(&commands, stored_flags(description));
-    const bool is_repeated = remember_command(&commands, flags) &&
-                             !json_object_get(description, "awaits_command");
+    if (!commands.n) repeated_remember(&commands, stored_flags(description));
+    const repetition kind = repeated_remember(&commands, flags);
+    const bool is_repeated =
+        kind != REPEATS_NOTHING && !json_object_get(description, "awaits_command");
 
-    if (is_repeated)
-        filter_settings(s,
-                        reads_model_file(flags, "model") ? PLACEMENT_OPTIONS " model"
-                                                         : PLACEMENT_OPTIONS,
-                        true);
     s->commands = tally_settings_keep(s, tally_strbuf_text(&commands).at);
-    TALLY_TRY(apply_flags(request, folder, description));
+    TALLY_TRY(is_repeated ? apply_repeated(request, folder, description, kind, flags)
+                          : apply_flags(request, folder, description));
     s->request.is_repeated = is_repeated;
     json_auto_t *now = json_loads(s->flags, 0, NULL), *lost = changed_flags(flags, now);
 
@@ -473,7 +464,7 @@ tally_status request_fit_stored_batch(const tally_run *request,
 
     if (stored->has_derived_bucket &&
         stored->replicas * stored->stages != (uint64_t)ranks)
-        filter_settings(run->config, "bucket", false);
+        remove_settings(run->config, "bucket");
     /* Dedicated servers keep their share of fewer ranks. */
     if (stored->has_chosen_servers && servers > 1 &&
         (uint64_t)ranks < stored->replicas) {

@@ -4,12 +4,14 @@
 
 #include "run/resume/stored_paths.h"
 
+#include "base/declaration.h"
 #include "base/file.h"
 #include "base/mirror.h"
 #include "base/spec/pairs.h"
 #include "base/system/directory.h"
 #include "base/text.h"
 #include "data/json.h"
+#include "run/config/names.h"
 #include "run/config/precedence.h"
 
 #include <fnmatch.h>
@@ -154,4 +156,86 @@ tally_status stored_paths_visit(const json_t *description, stored_paths_visitor 
                                 const void *context)
 {
     return visit(description, NULL, &(visitor){call, context});
+}
+
+/* ---- the paths in a flag ---- */
+
+/* Some keys also take a name or a number. */
+static bool is_path(const char *key, tally_substring value)
+{
+    char text[TALLY_PATH_MOST];
+
+    if (!value.length) return false;
+    snprintf(text, sizeof text, "%.*s", (int)value.length, value.at);
+    return !fnmatch("@(-|train|file|dir|path)", key, FNM_EXTMATCH) ||
+           (strpbrk(text, "/.") && !tally_text_real(text, &(double){0}));
+}
+
+/* --data, --model and --adapter take a path in place of a spec. */
+static bool is_bare_path(const char *name, const char *value)
+{
+    return tally_config_field_is_of(name, "data model adapter") && !strchr(name, '.') &&
+           !tally_spec_member(tally_settings_family(name), value);
+}
+
+static void add_path(flag_paths *found, const char *key, tally_substring value)
+{
+    if (found->count == FLAG_PATHS_MAX) return;
+    snprintf(found->at[found->count].key, sizeof found->at->key, "%s", key);
+    found->at[found->count++].value = value;
+}
+
+flag_paths stored_paths_of_flag(const char *name, const char *value)
+{
+    const tally_substring whole = {value, strlen(value)};
+    const char *dot = strchr(name, '.');
+    flag_paths found = {0};
+    char key[TALLY_FLAG_MOST];
+
+    if (is_bare_path(name, value)) {
+        add_path(&found, "", whole);
+        return found;
+    }
+    for (size_t i = 0; i < sizeof path_keys / sizeof *path_keys; i++) {
+        tally_substring keys = {path_keys[i].keys, strlen(path_keys[i].keys)}, word;
+
+        while (tally_config_field_is_of(name, path_keys[i].option) &&
+               tally_substring_next(&keys, &word)) {
+            snprintf(key, sizeof key, "%.*s", (int)word.length, word.at);
+            const bool is_whole = dot || *key == '-';
+            const tally_substring path =
+                is_whole ? whole : tally_spec_value(NULL, value, key);
+
+            if ((!dot || strcmp(dot + 1, key) == 0) && is_path(key, path))
+                add_path(&found, is_whole ? "" : key, path);
+        }
+    }
+    return found;
+}
+
+bool stored_paths_exist(const char *name, const char *value)
+{
+    const flag_paths paths = stored_paths_of_flag(name, value);
+    char path[TALLY_PATH_MOST];
+
+    for (size_t i = 0; i < paths.count; i++) {
+        snprintf(path, sizeof path, "%.*s", (int)paths.at[i].value.length,
+                 paths.at[i].value.at);
+        if (!matches_file(path)) return false;
+    }
+    return true;
+}
+
+void stored_paths_omit(const char *name, const char *value, tally_strbuf *rest)
+{
+    const flag_paths paths = stored_paths_of_flag(name, value);
+
+    for (const char *at = value; *at; at++) {
+        bool is_omitted = false;
+
+        for (size_t i = 0; i < paths.count; i++)
+            is_omitted |= at >= paths.at[i].value.at &&
+                          at < paths.at[i].value.at + paths.at[i].value.length;
+        if (!is_omitted) tally_strbuf_add(rest, at, 1);
+    }
 }

@@ -5,6 +5,10 @@
 
 #include "tally/status.h"
 
+#include "base/spec/pairs.h"
+#include "base/strbuf.h"
+#include "run/config/selection.h"
+
 #include <jansson.h>
 
 /* Adds the working directory to a description, if it has a name in UTF-8. */
@@ -20,5 +24,26 @@ typedef tally_status (*stored_paths_visitor)(const void *context, const char *op
 /* Calls the visitor for each path in the options, until a call fails. */
 tally_status stored_paths_visit(const json_t *description, stored_paths_visitor call,
                                 const void *context);
+
+enum { FLAG_PATHS_MAX = 16 };
+
+typedef struct flag_paths {
+    size_t count;
+
+    struct {
+        char key
+            [TALLY_FLAG_MOST]; /* in the flag's spec; "": the whole value is the path */
+        tally_substring value;
+    } at[FLAG_PATHS_MAX];
+} flag_paths;
+
+/* The paths of inputs in the value of a flag, such as "data" or "data.test".  They need not exist. */
+flag_paths stored_paths_of_flag(const char *name, const char *value);
+
+/* Whether all of them exist. */
+bool stored_paths_exist(const char *name, const char *value);
+
+/* Appends the value without them. */
+void stored_paths_omit(const char *name, const char *value, tally_strbuf *rest);
 
 #endif

@@ -77,6 +77,41 @@ has rate 0.001 "a command from after the checkpoint to which the run went back"
 train --resume run/checkpoints/step-*6 --lr 0.002 --steps 8 --comm sim:ranks=2
 has rate 0.002 "earlier flags with a checkpoint"
 
+# ---- the script stages its inputs in a new folder each time ----
+
+stage() {
+    rm -rf scratch-* && mkdir "scratch-$1" && cp rows.svm "scratch-$1" && cp rows.svm "scratch-$1/test.svm"
+    cp -r "$golden/lm/gpt2" "scratch-$1/model"
+    seq 3000 >"scratch-$1/text.txt"
+}
+for inputs in "--data @/rows.svm --test-data @/test.svm --model softmax" "--data libsvm:train=@/rows.svm --model softmax" \
+    "--data @/text.txt --model @/model --batch-size 2"; do
+    stage 1
+    read -ra words <<<"${inputs//@/scratch-1}"
+    begin "${words[@]}" --lr 0.001 --steps 2
+    train --resume run --lr 0.002 --steps 3
+    for folder in 2 3 1; do
+        stage $folder
+        read -ra words <<<"${inputs//@/scratch-$folder}"
+        train "${words[@]}" --lr 0.001 --steps 2 --auto-resume run
+        has rate 0.002 "$inputs in folder $folder"
+        has data "*scratch-$folder/*" "$inputs in folder $folder"
+        ! grep -E 'reset|this resume changes' err || fail "$inputs in folder $folder"
+        train "${words[@]}" --resume run --lr 0.002 --steps $((folder == 1 ? 6 : folder + 2))
+    done
+done
+
+# ---- fewer steps than the run has taken ----
+
+for method in "--strategy allreduce" "--strategy async" "--trainer server:servers=2" "--trainer server --consistency bsp" \
+    "--trainer server:servers=all" "--trainer hogwild" "--strategy pdadmm" "--trainer layerwise"; do
+    read -ra words <<<"$method"
+    begin --data digits --model mlp:hidden=8x8 "${words[@]}" --steps 6 --comm sim:ranks=3,node=3
+    weights=$(field final_weights_xxh3 <out)
+    train --resume run --steps 3 --comm sim:ranks=3,node=3
+    [[ $(nested steps <out) == 6 && $(field final_weights_xxh3 <out) == "$weights" ]] || fail "$method with fewer steps: $(<out)"
+done
+
 # ---- a repeated flag beside a changed one that would hide its stored value ----
 
 begin --data digits --model mlp:hidden=8 --epochs 1 --steps 2

@@ -15,6 +15,7 @@
 #include "run/config/names.h"
 #include "run/config/precedence.h"
 #include "run/elastic/supervision.h"
+#include "run/resume/stored_paths.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -31,6 +32,7 @@ static size_t length_without_slashes(const char *path)
     return n;
 }
 
+/* A job script may stage its inputs in another folder each time. */
 static uint64_t hash_command(const settings *s, const char *checkpoint)
 {
     uint64_t hash = XXH3_64bits(checkpoint, length_without_slashes(checkpoint));
@@ -38,10 +40,12 @@ static uint64_t hash_command(const settings *s, const char *checkpoint)
     if (s && s->request.command_hash) return s->request.command_hash;
     for (size_t i = 0; s && i < s->count; i++) {
         const setting *x = &s->at[i];
+        TALLY_SCOPED_STRBUF value = {0};
 
         if (tally_config_field_is_of(x->name, PLACEMENT_OPTIONS)) continue;
         hash = XXH3_64bits_withSeed(x->name, strlen(x->name), hash);
-        hash = XXH3_64bits_withSeed(x->value, strlen(x->value), hash);
+        stored_paths_omit(x->name, x->value, &value);
+        hash = XXH3_64bits_withSeed(tally_strbuf_text(&value).at, value.n, hash);
     }
     return hash ? hash : 1;
 }
