@@ -130,6 +130,22 @@ if [[ -n $MPIEXEC ]]; then
     expect 0 "resumed from step 70" on_disks "other-c other-a other-b" --resume run
     [[ $(field final_weights_xxh3 <out) == "$(field final_weights_xxh3 <whole.json)" ]] || fail "other disks: not exact"
     expect 0 "not 2, and lacks rank-00000.*dropped with 1 rank: momentum" on_disks "c b" --resume run
+
+    # Disk b misses a job.  Its checkpoint of step 4 is complete, but must not take the run back.
+    tiny=(--data digits --model mlp:hidden=8 --threads 1 --steps 4 --keep 5 --checkpoint-every 100)
+    mkdir d e
+    on_disks "a b" "${tiny[@]}" --strategy vote --output missed --quiet >/dev/null
+    on_disks "a d" --resume missed --steps 8 --quiet >/dev/null
+    expect 0 "resumed from step 8" on_disks "b a" --resume missed --steps 12
+    expect 0 "resumed from step 4" on_disks "e b" --resume missed/checkpoints/step-000000000004 --steps 6
+    expect 0 "resumed from step 6" on_disks "d a b" --resume missed
+    on_disks "a b" "${tiny[@]}" --zero --optimizer adam --ranks 2 --output shards --quiet >/dev/null
+    cp -r b/shards d
+    on_disks "a d" --resume shards --steps 12 --quiet >/dev/null
+    expect 3 "checkpoint of step 12, but these hosts cannot read all" on_disks "b a" --resume shards
+    expect 0 "resumed from step 12" on_disks "d a" --resume shards
+    on_disks "a b" "${tiny[@]}" --ranks 4 --output virtual --quiet >/dev/null
+    expect 0 "resumed from step 4" on_disks "e a" --resume virtual --steps 6
 fi
 
 # Running statistics of a rank's own.
