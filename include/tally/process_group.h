@@ -104,6 +104,12 @@ TALLY_API tally_status
 tally_pg_world_open(tally_pg_world **world, tally_comm *c, double stall_seconds,
                     void (*report)(void *context, const char *message), void *context);
 
+/* The status of the message that such a function, or that of tally_sync_watch or
+ * tally_dist_optimizer_watch, is receiving: TALLY_MISMATCH if the ranks have called different
+ * collectives, TALLY_OK if some have finished while others still compute, and otherwise
+ * TALLY_NETWORK. */
+TALLY_API tally_status tally_stall_status(void);
+
 /* Starts a thread that advances the operations while the program computes, if the comm
  * comes from tally_comm_open and has no such thread yet.  Local; no other thread may be
  * using the comm or the world. */
@@ -118,7 +124,8 @@ TALLY_API void tally_pg_world_leave(tally_pg_world *world, double seconds);
 
 /* Leaves, waits until all ranks have left, and frees the world with its groups and
  * operations.  Returns a failure that no wait has returned, or TALLY_MISMATCH if this
- * rank did not take part in an operation of another rank.  NULL is fine.  Collective. */
+ * rank did not take part in an operation of another rank.  If that is a send, a world with
+ * a report function only warns.  NULL is fine.  Collective. */
 TALLY_API tally_status tally_pg_world_close(tally_pg_world *world);
 
 /* *group <- a new group, owned by the world.  ranks: its members as ranks of the comm, in

@@ -3,6 +3,7 @@
 #include "tally/option.h"
 
 #include "base/aliases.h"
+#include "base/cause.h"
 #include "base/spec/registered.h"
 #include "base/text.h"
 
@@ -85,7 +86,8 @@ tally_status tally_family_register(const tally_family *family, const tally_about
         return TALLY_FAIL(OPTION, "%s %s is already there", tally_family_label(family),
                           about->name);
     if (registered_count == REGISTERED_MOST)
-        return TALLY_FAIL(MEMORY, "more than %d registered members", REGISTERED_MOST);
+        return TALLY_FAIL_BECAUSE(MEMORY, NAMED_LIMIT,
+                                  "more than %d registered members", REGISTERED_MOST);
     registered[registered_count].family = family;
     registered[registered_count++].about = about;
     return TALLY_OK;

@@ -10,6 +10,7 @@
 #include "base/file.h"
 
 #include "base/allocation.h"
+#include "base/cause.h"
 #include "base/system/memory.h"
 #include "base/system/space.h"
 
@@ -43,8 +44,7 @@ tally_status tally_file_create(tally_file *f, const char *path)
     f->stamp = (tally_stamp){0};
     TALLY_TRY(tally_path(f->path, "%s", path));
     f->descriptor = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
-    if (f->descriptor < 0)
-        return TALLY_FAIL(FILE, "cannot create %s: %s", path, strerror(errno));
+    if (f->descriptor < 0) return TALLY_FAIL_ERRNO(errno, "cannot create %s", path);
     f->open = true;
     f->hash = XXH3_createState();
     if (!f->hash || XXH3_64bits_reset(f->hash) != XXH_OK)
@@ -64,9 +64,9 @@ tally_status tally_file_write(tally_file *f, const void *p, size_t n)
 
         if (done < 0 && errno == EINTR) continue;
         if (done <= 0)
-            return TALLY_FAIL(FILE, "cannot write %s at byte %llu: %s", f->path,
-                              (unsigned long long)(f->stamp.bytes - n),
-                              done < 0 ? strerror(errno) : "nothing was written");
+            return TALLY_FAIL_ERRNO(done < 0 ? errno : EIO,
+                                    "cannot write %s at byte %llu", f->path,
+                                    (unsigned long long)(f->stamp.bytes - n));
         at += done;
         n -= (size_t)done;
     }
@@ -76,10 +76,10 @@ tally_status tally_file_write(tally_file *f, const void *p, size_t n)
 tally_status tally_file_finish(tally_file *f)
 {
     if (fsync(f->descriptor) != 0)
-        return TALLY_FAIL(FILE, "cannot fsync %s: %s", f->path, strerror(errno));
+        return TALLY_FAIL_ERRNO(errno, "cannot fsync %s", f->path);
     f->open = false;
     if (close(f->descriptor) != 0)
-        return TALLY_FAIL(FILE, "cannot close %s: %s", f->path, strerror(errno));
+        return TALLY_FAIL_ERRNO(errno, "cannot close %s", f->path);
     f->stamp.xxh3 = XXH3_64bits_digest(f->hash);
     return TALLY_OK;
 }
@@ -183,15 +183,12 @@ tally_status tally_directory_sync(const char *path)
     /* A directory may be writable but not readable; then it cannot be synced. */
     if (descriptor < 0 && errno == EACCES) return TALLY_OK;
     if (descriptor < 0)
-        return TALLY_FAIL(FILE, "cannot open the directory %s: %s", path,
-                          strerror(errno));
+        return TALLY_FAIL_ERRNO(errno, "cannot open the directory %s", path);
     /* EINVAL: this file system has no fsync of directories; it orders names itself. */
     bool good = fsync(descriptor) == 0 || errno == EINVAL;
     int why = errno;
     close(descriptor);
-    if (!good)
-        return TALLY_FAIL(FILE, "cannot fsync the directory %s: %s", path,
-                          strerror(why));
+    if (!good) return TALLY_FAIL_ERRNO(why, "cannot fsync the directory %s", path);
     return TALLY_OK;
 }
 
@@ -222,7 +219,7 @@ static tally_status make_one(const char *path)
     } else if (S_ISDIR(facts.st_mode)) {
         return TALLY_OK;
     }
-    return TALLY_FAIL(FILE, "cannot make the directory %s: %s", path, strerror(why));
+    return TALLY_FAIL_ERRNO(why, "cannot make the directory %s", path);
 }
 
 static tally_status make_all(const char *path)
@@ -270,8 +267,7 @@ static tally_status publish(tally_status status, const char *fresh, const char *
     char above[TALLY_PATH_MOST];
 
     if (!status && rename(fresh, path) != 0)
-        status = TALLY_FAIL(FILE, "cannot rename %s to %s: %s", fresh, path,
-                            strerror(errno));
+        status = TALLY_FAIL_ERRNO(errno, "cannot rename %s to %s", fresh, path);
     if (status) {
         unlink(fresh);
         return status;

@@ -3,6 +3,7 @@
 #include "tally/layout.h"
 
 #include "base/allocation_count.h"
+#include "base/cause.h"
 #include "base/scalar.h"
 #include "base/system/memory.h"
 
@@ -26,8 +27,9 @@ tally_status tally_layout_add(tally_layout *layout, const char *name,
     for (size_t i = 0; i < dimensions; i++) {
         if (shape[i] &&
             count > (SIZE_MAX / sizeof(tally_real) - layout->length) / shape[i])
-            return TALLY_FAIL(MEMORY, "tensor %s has more values than can be addressed",
-                              name);
+            return TALLY_FAIL_BECAUSE(MEMORY, NAMED_LIMIT,
+                                      "tensor %s has more values than can be addressed",
+                                      name);
         count *= shape[i];
         tensor.shape[i] = shape[i];
     }

@@ -6,6 +6,7 @@
 #include "base/option.h"
 
 #include "base/aliases.h"
+#include "base/cause.h"
 #include "base/mirror.h"
 #include "base/spec/pairs.h"
 #include "base/text.h"
@@ -384,8 +385,9 @@ tally_status tally_option_print(const tally_option *option, const void *options,
     text[0] = '\0';
     if (is_unset(option, options)) return TALLY_OK;
     if (!print(option, options, text, most, &used))
-        return TALLY_FAIL(MEMORY, "option %s does not fit in %zu bytes", option->name,
-                          most);
+        return TALLY_FAIL_BECAUSE(MEMORY, NAMED_LIMIT,
+                                  "option %s does not fit in %zu bytes", option->name,
+                                  most);
     return TALLY_OK;
 }
 
@@ -425,8 +427,9 @@ tally_status tally_options_print(const tally_about *about, const void *options,
                (!nested || tally_text_append(text, most, &used, ")"));
     }
     if (!fits)
-        return TALLY_FAIL(MEMORY, "options of %s do not fit in %zu bytes", about->name,
-                          most);
+        return TALLY_FAIL_BECAUSE(MEMORY, NAMED_LIMIT,
+                                  "options of %s do not fit in %zu bytes", about->name,
+                                  most);
     return TALLY_OK;
 }
 
@@ -436,7 +439,8 @@ tally_status tally_spec_print(const tally_about *about, const void *options, cha
     size_t used = 0;
 
     if (!tally_text_append(text, most, &used, "%s:", about->name))
-        return TALLY_FAIL(MEMORY, "%s does not fit in %zu bytes", about->name, most);
+        return TALLY_FAIL_BECAUSE(MEMORY, NAMED_LIMIT, "%s does not fit in %zu bytes",
+                                  about->name, most);
     TALLY_TRY(tally_options_print(about, options, text + used, most - used));
     if (!text[used]) text[used - 1] = '\0';
     return TALLY_OK;

@@ -5,9 +5,12 @@
 #include "base/cause.h"
 #include "base/printable.h"
 
+#include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+
+enum { IS_OWN = 1 << 8 }; /* a flag in error.cause */
 
 static _Thread_local tally_error error;
 
@@ -38,6 +41,26 @@ tally_status tally_fail(tally_status status, const char *file, int line,
     error.cause = TALLY_CAUSE_NONE;
     add_place(file, line, function);
     return status;
+}
+
+tally_cause tally_cause_of_errno(int code)
+{
+    return code == ENOSPC || code == EDQUOT ? TALLY_CAUSE_NO_SPACE : TALLY_CAUSE_NONE;
+}
+
+tally_status tally_fail_errno(int code, const char *file, int line,
+                              const char *function, const char *format, ...)
+{
+    char what[sizeof error.sentence - 64];
+    va_list arguments;
+
+    va_start(arguments, format);
+    vsnprintf(what, sizeof what, format, arguments);
+    va_end(arguments);
+    return tally_error_set_cause(tally_fail(code == ENOMEM ? TALLY_MEMORY : TALLY_FILE,
+                                            file, line, function, "%s: %s", what,
+                                            strerror(code)),
+                                 tally_cause_of_errno(code));
 }
 
 tally_status tally_pass(tally_status status, const char *file, int line,
@@ -73,13 +96,23 @@ bool tally_error_agreed(void)
 
 tally_status tally_error_set_cause(tally_status status, tally_cause cause)
 {
-    if (status) error.cause = (int)cause;
+    if (status) error.cause = (error.cause & IS_OWN) | (int)cause;
     return status;
 }
 
 tally_cause tally_error_cause(void)
 {
-    return (tally_cause)error.cause;
+    return (tally_cause)(error.cause & ~IS_OWN);
+}
+
+bool tally_error_is_own(void)
+{
+    return error.cause & IS_OWN;
+}
+
+void tally_error_set_own(bool is_own)
+{
+    error.cause = (int)tally_error_cause() | (is_own ? IS_OWN : 0);
 }
 
 const char *tally_error_sentence(void)

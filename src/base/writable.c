@@ -2,6 +2,7 @@
 
 #include "base/writable.h"
 
+#include "base/cause.h"
 #include "base/file.h"
 
 #include <errno.h>
@@ -33,8 +34,7 @@ tally_status tally_writable_directory(const char *path)
         error = directory_error(existing);
     }
     if (!error) return TALLY_OK;
-    return TALLY_FAIL(FILE, "cannot write to the directory %s: %s", path,
-                      strerror(error));
+    return TALLY_FAIL_ERRNO(error, "cannot write to the directory %s", path);
 }
 
 tally_status tally_writable_file(const char *path)
@@ -51,5 +51,5 @@ tally_status tally_writable_file(const char *path)
     else
         error = access(path, W_OK) == 0 ? 0 : errno;
     if (!error) return TALLY_OK;
-    return TALLY_FAIL(FILE, "cannot write %s: %s", path, strerror(error));
+    return TALLY_FAIL_ERRNO(error, "cannot write %s", path);
 }

@@ -154,7 +154,7 @@ int main(int count, char **words)
     tally_status status = plugins_finish(run(&failure, count - 1, words + 1));
     if (!status && (fflush(stdout) != 0 || ferror(stdout)))
         status = TALLY_FAIL(FILE, "cannot write to standard output");
-    if (status) cli_failure_print(&failure);
+    if (status) cli_failure_print(&failure, status);
     if (status && failure.is_seeded && status != TALLY_OPTION &&
         status != TALLY_STOPPED)
         print_replay_command(count, words);

@@ -9,6 +9,7 @@
 #include "base/declaration.h"
 #include "base/status.h"
 #include "comm/comm.h"
+#include "comm/monitor/survey.h"
 #include "comm/monitor/watch.h"
 #include "comm/tags.h"
 #include "parallel/buckets/plan.h"
@@ -335,7 +336,7 @@ static tally_status say_farewell(tally_comm *c)
     tally_gather g;
     tally_status status = tally_gather_open(&g, c, TALLY_CONTROL, FAREWELL_NUMBER, 0);
 
-    g.task.what = "farewell of";
+    g.task.what = TALLY_FAREWELL;
     if (!status) status = tally_gather_start(&g, NULL);
     if (!status) status = tally_gather_wait(&g);
     tally_gather_close(&g);

@@ -6,6 +6,7 @@
 
 #include "base/system/directory.h"
 
+#include "base/cause.h"
 #include "base/status.h"
 
 #include <dirent.h>
@@ -133,8 +134,7 @@ tally_status tally_directory_link(const char *from, const char *to)
 {
     tally_directory_remove(to);
     if (mkdir(to, 0777) != 0 && errno != ENOENT) /* its parents may be missing */
-        return TALLY_FAIL(FILE, "cannot make the directory %s: %s", to,
-                          strerror(errno));
+        return TALLY_FAIL_ERRNO(errno, "cannot make the directory %s", to);
     TALLY_TRY(tally_directory_make(to));
     TALLY_TRY(tally_directory_visit(from, "*", link_entry, to));
     return tally_directory_sync(to);
@@ -142,7 +142,7 @@ tally_status tally_directory_link(const char *from, const char *to)
 
 static tally_status fail_rename(const char *from, const char *to)
 {
-    return TALLY_FAIL(FILE, "cannot rename %s to %s: %s", from, to, strerror(errno));
+    return TALLY_FAIL_ERRNO(errno, "cannot rename %s to %s", from, to);
 }
 
 tally_status tally_rename(const char *from, const char *to)

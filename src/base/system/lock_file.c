@@ -17,6 +17,7 @@
 
 #include "base/system/lock_file.h"
 
+#include "base/cause.h"
 #include "base/file.h"
 #include "base/scalar.h"
 #include "base/system/liveness.h"
@@ -305,7 +306,7 @@ static tally_status create(tally_lock *l, mode_t mode)
     l->file = open(l->fresh, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, mode);
     if (l->file < 0 && errno == EEXIST) return TALLY_OK;
     if (l->file < 0 || fstat(l->file, &info) != 0)
-        return TALLY_FAIL(FILE, "cannot create %s: %s", l->fresh, strerror(errno));
+        return TALLY_FAIL_ERRNO(errno, "cannot create %s", l->fresh);
     l->own.flock_scope =
         flock(l->file, LOCK_EX | LOCK_NB) == 0 ? tally_flock_scope(l->fresh) : 0;
     l->own.inode = info.st_ino;
@@ -316,7 +317,7 @@ static tally_status create(tally_lock *l, mode_t mode)
     l->is_written = copy >= 0 && close(copy) == 0 && wrote;
     if (l->is_written) return TALLY_OK;
     if (errno != ENOSPC && errno != EDQUOT && errno != EFBIG)
-        return TALLY_FAIL(FILE, "cannot write %s: %s", l->fresh, strerror(errno));
+        return TALLY_FAIL_ERRNO(errno, "cannot write %s", l->fresh);
     (void)!ftruncate(l->file, 0);
     return TALLY_OK;
 }
@@ -355,8 +356,7 @@ static tally_status install(tally_lock *l, view *old, bool is_lost, bool *has_wo
         return TALLY_OK;
     close_view(&v);
     if (rename(l->fresh, l->path) != 0 && errno != ENOENT)
-        return TALLY_FAIL(FILE, "cannot rename %s to %s: %s", l->fresh, l->path,
-                          strerror(errno));
+        return TALLY_FAIL_ERRNO(errno, "cannot rename %s to %s", l->fresh, l->path);
     v = open_view(l->path, O_RDWR, 0);
     if (v.error)
         return TALLY_FAIL(FILE, "cannot read %s: %s", l->path, strerror(v.error));

@@ -12,6 +12,7 @@
 
 #include "base/system/memory.h"
 
+#include "base/cause.h"
 #include "base/digits.h"
 #include "base/scalar.h"
 #include "base/system/cgroup.h"
@@ -296,22 +297,23 @@ tally_status tally_memory_check(double bytes, const char *what, ...)
     vsnprintf(subject, sizeof subject, what, arguments);
     va_end(arguments);
     if (bytes > allowed)
-        return TALLY_FAIL(MEMORY, "%s take %s GB; ulimit -%c allows this process %s GB",
-                          subject, TALLY_DIGITS(1e-9 * bytes, 3), flag,
-                          TALLY_DIGITS(1e-9 * allowed, 3));
+        return TALLY_FAIL_BECAUSE(MEMORY, NAMED_LIMIT,
+                                  "%s take %s GB; ulimit -%c allows this process %s GB",
+                                  subject, TALLY_DIGITS(1e-9 * bytes, 3), flag,
+                                  TALLY_DIGITS(1e-9 * allowed, 3));
     if (ranks > 1) snprintf(each, sizeof each, " on each of %d ranks", ranks);
     if (!fits)
-        return TALLY_FAIL(
-            MEMORY,
+        return TALLY_FAIL_BECAUSE(
+            MEMORY, NAMED_LIMIT,
             "%s take %s GB%s; this machine or its cgroup has %s GB, of which this process holds %s",
             subject, TALLY_DIGITS(1e-9 * bytes, 3), each, TALLY_DIGITS(1e-9 * limit, 3),
             TALLY_DIGITS(1e-9 * held, 3));
     const double hard_left = tally_memory_hard_left_for_ranks();
 
     if (bytes * ranks > hard_left)
-        return TALLY_FAIL(MEMORY, "%s take %s GB%s; this cgroup has %s GB left",
-                          subject, TALLY_DIGITS(1e-9 * bytes, 3), each,
-                          TALLY_DIGITS(1e-9 * hard_left, 3));
+        return TALLY_FAIL_BECAUSE(
+            MEMORY, NAMED_LIMIT, "%s take %s GB%s; this cgroup has %s GB left", subject,
+            TALLY_DIGITS(1e-9 * bytes, 3), each, TALLY_DIGITS(1e-9 * hard_left, 3));
     tally_memory_warn("%s take %s GB%s; this machine or its cgroup has %s GB left",
                       subject, TALLY_DIGITS(1e-9 * bytes, 3), each,
                       TALLY_DIGITS(1e-9 * left, 3));

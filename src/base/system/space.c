@@ -4,10 +4,10 @@
 
 #include "base/system/space.h"
 
+#include "base/cause.h"
 #include "base/file.h"
 #include "base/status.h"
 
-#include <errno.h>
 #include <libgen.h>
 #include <stdio.h>
 #include <string.h>
@@ -22,8 +22,7 @@ void tally_space_set_evictor(tally_space_evictor *evict)
 
 bool tally_space_is_lacking(tally_status status)
 {
-    return status == TALLY_FILE && (strstr(tally_error_sentence(), strerror(ENOSPC)) ||
-                                    strstr(tally_error_sentence(), strerror(EDQUOT)));
+    return status == TALLY_FILE && tally_error_cause() == TALLY_CAUSE_NO_SPACE;
 }
 
 bool tally_space_evict(const char *path, tally_space_level level)

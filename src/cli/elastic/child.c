@@ -2,6 +2,8 @@
 
 #include "cli/elastic/child.h"
 
+#include "base/cause.h"
+
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -123,8 +125,9 @@ tally_status child_start(child *c, const command_line *command, child_streams st
     close_if_open(p.in[1]);
     close_if_open(p.out[0]);
     close_if_open(p.error[0]);
-    return TALLY_FAIL(MEMORY, "cannot start %s: %s%s", command->words[0],
-                      strerror(error), error == EMFILE ? "; raise ulimit -Hn" : "");
+    return TALLY_FAIL_BECAUSE(MEMORY, NAMED_LIMIT, "cannot start %s: %s%s",
+                              command->words[0], strerror(error),
+                              error == EMFILE ? "; raise ulimit -Hn" : "");
 }
 
 void child_mask_sigterm(int how)

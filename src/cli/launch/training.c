@@ -2,6 +2,7 @@
 
 #include "cli/launch/training.h"
 
+#include "base/cause.h"
 #include "base/spec/pairs.h"
 #include "comm/network.h"
 #include "run/auto/options.h"
@@ -47,8 +48,8 @@ tally_status training_read(const launch_request *r, cli_run_file *file,
     TALLY_TRY(first_start_auto_resume(request, flags->auto_resume,
                                       !r->elastic || r->has_snapshots, &flags->resume));
     if (!network.hosts && !network.ranks_per_host) return TALLY_OK;
-    return TALLY_FAIL(
-        OPTION,
+    return TALLY_FAIL_BECAUSE(
+        OPTION, USAGE,
         "tally train --%s simulates hosts; for real ones, give --host or --hostfile before train",
         network.hosts ? "hosts" : "ranks-per-host");
 }
@@ -142,9 +143,7 @@ static tally_status check_words(const launch_request *r)
 
     tally_config_close(&request);
     /* Other values may name files that only the ranks see, as in a container. */
-    if (status &&
-        word_matches(tally_error_sentence(), "tally?train?* there?is?no?strategy*"))
-        return status;
+    if (status && tally_error_cause() == TALLY_CAUSE_USAGE) return status;
     tally_error_clear();
     return TALLY_OK;
 }

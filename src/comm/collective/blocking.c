@@ -263,11 +263,12 @@ static tally_status spread_sentence(tally_comm *c, int rank, tally_status worst)
     struct {
         char sentence[TALLY_SENTENCE_MOST];
         tally_cause cause;
-    } e = {.cause = tally_error_cause()};
+        int was_agreed; /* then it names its rank already */
+    } e = {.cause = tally_error_cause(), .was_agreed = tally_error_agreed()};
 
-    bool plain = c->size == 1 || tally_error_agreed(); /* it names its rank already */
+    const bool was_own = tally_error_is_own();
 
-    if (c->rank == rank && plain)
+    if (c->rank == rank && (c->size == 1 || e.was_agreed))
         snprintf(e.sentence, sizeof e.sentence, "%s", tally_error_sentence());
     else if (c->rank == rank)
         snprintf(e.sentence, sizeof e.sentence, "rank %d: %.*s",
@@ -275,6 +276,7 @@ static tally_status spread_sentence(tally_comm *c, int rank, tally_status worst)
                  tally_error_sentence());
     TALLY_TRY(tally_broadcast(c, rank, &e, sizeof e));
     if (c->rank != rank) tally_error_clear();
+    tally_error_set_own(e.was_agreed ? was_own : c->rank == rank);
     return tally_error_set_cause(tally_error_adopt(worst, e.sentence), e.cause);
 }
 

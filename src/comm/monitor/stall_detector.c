@@ -24,6 +24,8 @@
 
 #include "comm/monitor/stall_detector.h"
 
+#include "tally/process_group.h"
+
 #include "base/allocation.h"
 #include "base/text.h"
 
@@ -324,6 +326,24 @@ static void send_exits(stall_detector *d, double now)
     enter(d, EXITING, now + exit_seconds);
 }
 
+static _Thread_local tally_status warning_status = TALLY_NETWORK;
+
+tally_status tally_stall_status(void)
+{
+    return warning_status;
+}
+
+static void warn_of_stall(const stall_detector *d, tally_status status,
+                          const char *sentence)
+{
+    const tally_survey answers = answers_of(d);
+
+    warning_status =
+        status == TALLY_NETWORK && tally_survey_is_ending(&answers) ? TALLY_OK : status;
+    d->config.ops->warn(d->config.context, sentence);
+    warning_status = TALLY_NETWORK;
+}
+
 /* moves: no two rounds have agreed, so nobody is held up. */
 static void conclude(stall_detector *d, bool moves, double now)
 {
@@ -338,7 +358,7 @@ static void conclude(stall_detector *d, bool moves, double now)
     d->reported[d->purpose] = now;
     if (is_cut_off(d) && (d->purpose != TIMEOUT || !has_waited_for_lower_ranks(d, now)))
         return;
-    if (d->purpose == WARN && status) d->config.ops->warn(d->config.context, sentence);
+    if (d->purpose == WARN && status) warn_of_stall(d, status, sentence);
     if (d->purpose == STOP && d->survey.missing) print(d, sentence);
     if (d->purpose == REPORT)
         print(d, status == TALLY_NETWORK && (moves || tally_survey_moves(&answers))

@@ -250,6 +250,16 @@ static const char *text_of(const tally_survey *s, uint64_t number)
     return "";
 }
 
+bool tally_survey_is_ending(const tally_survey *s)
+{
+    const int waiter = longest_waiter(s);
+    const char *collective = count(s, is_silent) && waiter >= 0
+                                 ? s->rows[waiter].acts[0].text
+                                 : text_of(s, least_started(s) + 1);
+
+    return strncmp(collective, TALLY_FAREWELL, strlen(TALLY_FAREWELL)) == 0;
+}
+
 static tally_status tell_late(const tally_survey *s, char *sentence, size_t most)
 {
     int waiter = longest_waiter(s), late = count(s, is_late);

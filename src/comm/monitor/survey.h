@@ -44,6 +44,12 @@ typedef struct tally_survey {
  * first, TALLY_NETWORK for the others, TALLY_OK when nobody is held up. */
 tally_status tally_survey_judge(const tally_survey *s, char *sentence, size_t most);
 
+/* The name of the collective in which a rank that has finished waits for the others. */
+#define TALLY_FAREWELL "farewell of"
+
+/* Whether some rank is held up in that collective. */
+bool tally_survey_is_ending(const tally_survey *s);
+
 /* All answer, and whoever waits has done so, and begun its last collective, less than a
  * tenth of a second ago: ranks answer at slightly different times, and what they say
  * of a run that moves does not fit together. */

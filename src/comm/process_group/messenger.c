@@ -422,12 +422,13 @@ bool tally_messenger_is_idle(const tally_messenger *m)
     return !m->sends.first && m->left_count == m->comm->size - 1;
 }
 
-tally_status tally_messenger_check_received(const tally_messenger *m)
+tally_status tally_messenger_check_received(const tally_messenger *m, bool *is_send)
 {
     const message *x = m->arrivals.first;
     char call[TALLY_PG_SIGNATURE_TEXT];
 
     if (!x) return TALLY_OK;
+    *is_send = x->packet.signature.kind == TALLY_PG_SEND;
     tally_pg_signature_print(&x->packet.signature, call);
     return TALLY_FAIL(MISMATCH, "rank %d exited without taking part in rank %d's %s",
                       m->comm->rank, x->peer, call);

@@ -6,6 +6,7 @@
 #include "comm/process_group/world.h"
 
 #include "base/allocation.h"
+#include "base/status.h"
 #include "base/text.h"
 #include "comm/collective/reduce.h"
 #include "comm/comm.h"
@@ -16,6 +17,7 @@
 #include "comm/two_level.h"
 
 #include <math.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
@@ -262,6 +264,20 @@ static void wait_for_all_to_leave(tally_pg_world *world)
     }
 }
 
+/* PyTorch allows a send that nobody receives. */
+static tally_status check_received(const tally_pg_world *world)
+{
+    char warning[TALLY_SENTENCE_MOST + 16];
+    bool is_send = false;
+    const tally_status status =
+        tally_messenger_check_received(&world->messenger, &is_send);
+
+    if (!is_send || !world->report) return status;
+    snprintf(warning, sizeof warning, "WARNING: %s", tally_error_sentence());
+    world->report(world->context, warning);
+    return TALLY_OK;
+}
+
 tally_status tally_pg_world_close(tally_pg_world *world)
 {
     if (!world) return TALLY_OK;
@@ -272,7 +288,7 @@ tally_status tally_pg_world_close(tally_pg_world *world)
     tally_task_drop(&world->task);
     tally_status status = TALLY_OK;
     if (!m->failure)
-        status = tally_messenger_check_received(m);
+        status = check_received(world);
     else if (!m->failed_elsewhere && !world->failure_returned)
         status = tally_pg_failure(world);
     free_world(world);

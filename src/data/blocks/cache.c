@@ -9,6 +9,7 @@
 
 #include "data/blocks/cache.h"
 
+#include "base/cause.h"
 #include "base/digits.h"
 #include "base/system/space.h"
 #include "base/text.h"
@@ -350,8 +351,12 @@ void tally_cache_enable_eviction(void)
 
 static tally_status write_error(const tally_cache *c)
 {
-    return TALLY_FAIL(FILE, "cannot write to the cache %s: %s; " ADVICE, c->folder,
-                      strerror(errno));
+    const int code = errno;
+
+    return tally_error_set_cause(TALLY_FAIL(FILE,
+                                            "cannot write to the cache %s: %s; " ADVICE,
+                                            c->folder, strerror(code)),
+                                 tally_cause_of_errno(code));
 }
 
 tally_status tally_cache_create(tally_cache_file *f, tally_cache *c, uint64_t key)

@@ -4,6 +4,7 @@
 
 #include "tally/layout.h"
 
+#include "base/cause.h"
 #include "data/blocks/cache.h"
 #include "data/blocks/replay.h"
 
@@ -152,7 +153,7 @@ static tally_status replay_or_compute(const computation *c, tally_strbuf *out)
     return tally_replay_save(name, tally_strbuf_text(out));
 }
 
-/* The result or the error message, and then a byte with the status. */
+/* The result or the error message and a byte with its cause, and then a byte with the status. */
 static void answer(const computation *c, tally_strbuf *out)
 {
     const uint8_t status = (uint8_t)replay_or_compute(c, out);
@@ -160,6 +161,7 @@ static void answer(const computation *c, tally_strbuf *out)
     if (status) {
         tally_strbuf_close(out);
         tally_strbuf_add_text(out, tally_error_sentence());
+        tally_strbuf_add(out, &(uint8_t){(uint8_t)tally_error_cause()}, 1);
     }
     tally_strbuf_add(out, &status, 1);
 }
@@ -196,8 +198,9 @@ tally_status tally_group_once(const char *topic, tally_group_scope scope, uint64
     const tally_status status = (tally_status)got.at[--got.n];
 
     if (status)
-        return tally_fail(status, __FILE__, __LINE__, __func__, "%.*s", (int)got.n,
-                          got.at);
+        return tally_error_set_cause(tally_fail(status, __FILE__, __LINE__, __func__,
+                                                "%.*s", (int)got.n - 1, got.at),
+                                     (tally_cause)got.at[got.n - 1]);
     tally_strbuf_add(result, got.at, got.n);
     return tally_strbuf_status(result);
 }

@@ -14,6 +14,8 @@
 
 #include "data/blocks/mappings.h"
 
+#include "base/cause.h"
+
 #include <errno.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -21,8 +23,8 @@
 
 static tally_status refuse(size_t bytes, int error)
 {
-    return TALLY_FAIL(
-        MEMORY,
+    return TALLY_FAIL_BECAUSE(
+        MEMORY, NAMED_LIMIT,
         "cannot map %zu more bytes of data: %s; see ulimit -v and vm.max_map_count",
         bytes, strerror(error));
 }

@@ -8,6 +8,7 @@
  * So do hosts whose copies have other bytes.  The run then compares the samples, which may still
  * be equal, as in two archives of one file. */
 
+#include "base/cause.h"
 #include "base/system/memory.h"
 #include "data/blocks/hosts.h"
 #include "data/blocks/internal.h"
@@ -28,7 +29,8 @@ typedef struct rank_state {
 /* In a message it precedes a unit_record or, after a failure, the error message. */
 typedef struct unit_header {
     uint64_t unit;
-    int32_t lane, status;
+    int32_t lane;
+    int16_t status, cause;
 } unit_header;
 
 typedef struct preparation {
@@ -197,8 +199,10 @@ static tally_status build_and_gather(preparation *p)
         p->has_index ? TALLY_OK : store_build_units(s, own, count, &failed);
 
     if (status) {
-        tally_strbuf_add(&message, &(unit_header){failed, 0, (int32_t)status},
-                         sizeof(unit_header));
+        tally_strbuf_add(
+            &message,
+            &(unit_header){failed, 0, (int16_t)status, (int16_t)tally_error_cause()},
+            sizeof(unit_header));
         tally_strbuf_add(&message, tally_error_sentence(),
                          strlen(tally_error_sentence()) + 1);
     }
@@ -226,8 +230,10 @@ static tally_status first_failure(const preparation *p)
             first = h;
     }
     if (!first) return TALLY_OK;
-    return tally_fail((tally_status)first->status, __FILE__, __LINE__, __func__, "%s",
-                      (const char *)(first + 1));
+    return tally_error_set_cause(tally_fail((tally_status)first->status, __FILE__,
+                                            __LINE__, __func__, "%s",
+                                            (const char *)(first + 1)),
+                                 (tally_cause)first->cause);
 }
 
 static tally_status add_own_unit(const preparation *p, size_t i, int host)

@@ -15,6 +15,7 @@
 
 #include "data/graph/graph.h"
 
+#include "base/cause.h"
 #include "base/option.h"
 #include "base/system/memory.h"
 #include "base/text.h"
@@ -151,11 +152,12 @@ static tally_status check_size(const samples *g)
                           (unsigned long long)values,
                           INT32_MAX - TALLY_EMBEDDING_WIDTH);
     if (bytes > (double)tally_memory_hard_limit())
-        return TALLY_FAIL(MEMORY,
-                          "data graph: %zu nodes with %llu features take %.0f MiB, and "
-                          "this machine or its cgroup has %.0f",
-                          g->graph.nodes, (unsigned long long)columns, bytes / mebi,
-                          (double)tally_memory_hard_limit() / mebi);
+        return TALLY_FAIL_BECAUSE(
+            MEMORY, NAMED_LIMIT,
+            "data graph: %zu nodes with %llu features take %.0f MiB, and "
+            "this machine or its cgroup has %.0f",
+            g->graph.nodes, (unsigned long long)columns, bytes / mebi,
+            (double)tally_memory_hard_limit() / mebi);
     return TALLY_OK;
 }
 

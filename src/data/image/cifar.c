@@ -10,6 +10,7 @@
 
 #include "data/image/cifar.h"
 
+#include "base/cause.h"
 #include "base/file.h"
 #include "base/system/mapped_files.h"
 
@@ -141,8 +142,7 @@ static tally_status map(tally_cifar *c, size_t i, const char *path, size_t recor
                           "%s has %lld bytes, expected records of %zu bytes; the file "
                           "may be truncated",
                           path, (long long)info.st_size, record);
-    if (at == MAP_FAILED)
-        return TALLY_FAIL(FILE, "cannot map %s: %s", path, strerror(why));
+    if (at == MAP_FAILED) return TALLY_FAIL_ERRNO(why, "cannot map %s", path);
     TALLY_TRY(status);
     tally_mapping_watch(at);
     c->file[i].at = at;

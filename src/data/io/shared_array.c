@@ -6,6 +6,8 @@
 
 #include "data/io/shared_array.h"
 
+#include "base/cause.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -72,7 +74,7 @@ tally_status tally_shared_array_attach(tally_shared_array *p, const json_t *hand
     size_t bytes = (size_t)json_integer_value(json_object_get(handle, "bytes"));
     void *at = status ? MAP_FAILED : mmap(NULL, bytes, PROT_READ, MAP_SHARED, file, 0);
     if (!status && at == MAP_FAILED)
-        status = TALLY_FAIL(FILE, "cannot map %s: %s", path, strerror(errno));
+        status = TALLY_FAIL_ERRNO(errno, "cannot map %s", path);
     close(file);
     if (!status) *p = (tally_shared_array){.at = at, .bytes = bytes};
     return status;

@@ -6,6 +6,7 @@
 #include "data/python/python.h"
 
 #include "base/allocation.h"
+#include "base/cause.h"
 #include "base/file.h"
 #include "data/io/file.h"
 #include "data/json.h"
@@ -126,7 +127,8 @@ static tally_status receive_line(tally_python *p)
         if (n > 0 && at[n - 1] == '\n') return TALLY_OK;
     }
     end_child(p);
-    return TALLY_FAIL(MEMORY, "%s has returned more than 1 GiB", p->script->package);
+    return TALLY_FAIL_BECAUSE(MEMORY, NAMED_LIMIT, "%s has returned more than 1 GiB",
+                              p->script->package);
 }
 
 tally_status tally_python_call(tally_python *p, json_t *request, json_t **reply)

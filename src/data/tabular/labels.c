@@ -8,6 +8,7 @@
 #include "data/tabular/labels.h"
 
 #include "base/allocation.h"
+#include "base/cause.h"
 #include "data/tabular/csv/cells.h"
 #include "data/unicode/unicode.h"
 
@@ -125,10 +126,12 @@ tally_status tally_labels_take(tally_labels *l, tally_place place, const char *t
             place, "label %s is not among the %zu classes of the training file", text,
             l->count);
     if (!found && l->count == l->most)
-        return tally_refuse(place,
-                            "label %s exceeds the limit of %zu classes; "
-                            "--data.classes_most 65536 raises it to the maximum",
-                            text, l->most);
+        return tally_error_set_cause(
+            tally_refuse(place,
+                         "label %s exceeds the limit of %zu classes; "
+                         "--data.classes_most 65536 raises it to the maximum",
+                         text, l->most),
+            TALLY_CAUSE_TOO_MANY_CLASSES);
     if (!found) TALLY_TRY(insert(l, i, label));
     *id = l->at[i].id;
     return TALLY_OK;

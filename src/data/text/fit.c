@@ -3,6 +3,7 @@
  * Such a source declares "provides tokens", and has the option `length`.  The option for
  * the folder is `tokenizer`, or `pretrained` for a text, where that name chooses a kind. */
 
+#include "base/cause.h"
 #include "base/declaration.h"
 #include "base/file.h"
 #include "base/option.h"
@@ -94,7 +95,7 @@ tally_status tally_text_fit(const char *data, const tally_family *models,
     void *options;
 
     if (!tally_text_append(fit, most, &(size_t){0}, "%s", data))
-        return TALLY_FAIL(MEMORY, "data %.300s is too long", data);
+        return TALLY_FAIL_BECAUSE(MEMORY, NAMED_LIMIT, "data %.300s is too long", data);
     if (!tally_spec_provides(&tally_source_family, data, "tokens")) return TALLY_OK;
     TALLY_TRY(tally_family_open(models, model, &about, &options));
     const bool provides = tally_provides(about, options, "tokenizer");

@@ -2,6 +2,8 @@
 
 #include "data/units/lines.h"
 
+#include "base/cause.h"
+
 #include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -34,13 +36,16 @@ uint64_t tally_lines_before(uint64_t *total, tally_unit_lines unit)
     return before;
 }
 
-/* to <- a text with "FILE:7" or "FILE: line 7", and `before` added to that number. */
-static void shift(char *to, size_t capacity, const char *text, uint64_t before)
+/* to <- a text with "FILE:7" or "FILE: line 7", and `before` added to that number.  file: "" if it is unknown. */
+static void shift(char *to, size_t capacity, const char *text, const char *file,
+                  uint64_t before)
 {
     static const char word[] = ": line ";
 
+    const char *name = strstr(text, file); /* which may itself look like that */
+
     snprintf(to, capacity, "%s", text);
-    for (const char *p = text; (p = strchr(p, ':')); p++) {
+    for (const char *p = name ? name + strlen(file) : text; (p = strchr(p, ':')); p++) {
         const char *number =
             p + (strncmp(p, word, strlen(word)) == 0 ? strlen(word) : 1);
         char *rest;
@@ -59,6 +64,7 @@ tally_status tally_lines_correct_error(const tally_input *in, size_t unit,
                                        tally_status status)
 {
     const tally_file_range *range = tally_input_range(in, unit);
+    const tally_cause cause = tally_error_cause();
     char text[TALLY_SENTENCE_MOST];
     TALLY_SCOPED_STREAM s = {0};
     uint64_t before = 0;
@@ -72,22 +78,24 @@ tally_status tally_lines_correct_error(const tally_input *in, size_t unit,
         before += count_newlines(s.at, s.used);
         TALLY_TRY(tally_stream_move(&s, s.used));
     }
-    shift(text, sizeof text, tally_error_sentence(), before);
-    return tally_fail(status, __FILE__, __LINE__, __func__, "%s", text);
+    shift(text, sizeof text, tally_error_sentence(),
+          in->files->path[range->files.first], before);
+    return tally_error_set_cause(
+        tally_fail(status, __FILE__, __LINE__, __func__, "%s", text), cause);
 }
 
 void tally_row_list_merge(tally_name_list *l, const tally_name_list *more,
                           uint64_t before)
 {
     for (size_t i = 0; i < more->count && l->count + i < TALLY_NAMES_KEPT; i++)
-        shift(l->name[l->count + i], sizeof *l->name, more->name[i], before);
+        shift(l->name[l->count + i], sizeof *l->name, more->name[i], "", before);
     l->count += more->count;
 }
 
 void tally_unusable_merge(tally_unusable_rows *u, const tally_unusable_rows *more,
                           uint64_t before)
 {
-    if (!u->places.count) shift(u->first, sizeof u->first, more->first, before);
+    if (!u->places.count) shift(u->first, sizeof u->first, more->first, "", before);
     tally_row_list_merge(&u->places, &more->places, before);
     u->usable += more->usable;
 }

@@ -9,6 +9,7 @@
 #include "model/weights/weight_files.h"
 
 #include "base/allocation.h"
+#include "base/cause.h"
 #include "base/system/mapped_files.h"
 
 #include <errno.h>
@@ -67,7 +68,7 @@ static tally_status map_file(tally_weight_file *f, const char *path)
             mmap(NULL, (size_t)info.st_size, PROT_READ, MAP_PRIVATE, descriptor, 0);
 
         if (at == MAP_FAILED)
-            status = TALLY_FAIL(FILE, "cannot map %s: %s", path, strerror(errno));
+            status = TALLY_FAIL_ERRNO(errno, "cannot map %s", path);
         else
             status = tally_mapping_add((file_mapping){at, (size_t)info.st_size, path},
                                        descriptor);

@@ -10,6 +10,7 @@
 
 #include "optim/estimator/table.h"
 
+#include "base/cause.h"
 #include "base/digits.h"
 #include "optim/estimator/passes.h"
 
@@ -34,8 +35,8 @@ static tally_status allocate(tally_estimator *e, estimator_shard *own)
     if (rows <= SIZE_MAX / 64 / length &&
         !tally_state_resize(&e->state, TABLE, rows * length))
         return TALLY_OK;
-    return TALLY_FAIL(
-        MEMORY,
+    return TALLY_FAIL_BECAUSE(
+        MEMORY, NAMED_LIMIT,
         "estimator %s stores a gradient of %zu weights for each of %zu "
         "samples, %s GB, which does not fit in memory: use more "
         "ranks, or estimator svrg, which needs two vectors",

@@ -224,16 +224,16 @@ def use(ranks: Any) -> Comm:
 
 def _tell(_: object, sentence: bytes) -> None:
     """Prints a stall report.  The library's watchdog thread calls it on one rank."""
-    text = sentence.decode("utf-8", "replace")
-    if "farewell" in text and "not the same" not in text:
+    text, status = sentence.decode("utf-8", "replace"), LIBRARY.tally_stall_status()
+    if not status:
         return  # some ranks have finished while others still compute
     sys.stderr.write(f"tally: {text}\n")
     sys.stderr.flush()
-    if "not the same on all ranks" in text:
+    if status == TallyError.MISMATCH:
         sys.stderr.write("tally: this cannot come right, and the program ends; do all ranks take "
                          "as many steps?\n")
         sys.stderr.flush()
-        os._exit(8)
+        os._exit(status)
 
 
 stalled = STALLED(_tell)

@@ -412,7 +412,8 @@ class Model:
             try:
                 LIBRARY.tally_inference_read_table(self._handle, path.encode(), x.ctypes.data, ctypes.c_size_t(rows))
             except TallyError as error:
-                message, field = _tables.in_memory(str(error), path, "samples"), re.search(r"field (\d+)", str(error))
+                message = _tables.in_memory(str(error), path, "samples")
+                field = re.match(rf"{path}: line \d+, field (\d+)", str(error))  # the position that starts a message
                 if field and not {"words", "date"} & (c := stored[int(field[1]) - 1]).keys():
                     raise TypeError(f"column {c['name'] or int(field[1]) - 1} is numeric; {message}") from None
                 message = re.sub(r"use --data\.date_order .*, or", "pass them as datetime values, or", message)

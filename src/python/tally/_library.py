@@ -140,6 +140,7 @@ _PLAIN: dict[str, tuple[type | None, tuple[type, ...]]] = {
     "tally_inference_warning": (_TEXT, (_POINTER,)),
     "tally_inference_close": (None, (_POINTER,)),
     "tally_sync_watch": (None, (_POINTER, STALLED, _POINTER)),
+    "tally_stall_status": (_INT, ()),
     "tally_sync_steps": (ctypes.c_uint64, (_POINTER,)),
     "tally_sync_close": (None, (_POINTER,)),
     "tally_dist_optimizer_watch": (None, (_POINTER, STALLED, _POINTER)),

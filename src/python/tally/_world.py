@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import ctypes
 import os
-import re
 import struct
 import sys
 from collections.abc import Callable, Sequence
@@ -14,7 +13,6 @@ from tally._library import LIBRARY, STALLED, TallyError, _check
 
 _EXIT_SECONDS = 1800.0  # for which an exiting rank waits for a collective that it never waited for
 _BARRIER = struct.pack("7i", *[0] * 7)  # a tally_pg_call
-_UNRECEIVED_MESSAGE = re.compile(r"without taking part in rank \d+'s send\b")  # no error in PyTorch
 
 
 def _declare() -> None:
@@ -105,7 +103,5 @@ class World:
         try:
             LIBRARY.tally_pg_world_close(handle)
         except TallyError as error:
-            is_allowed = _UNRECEIVED_MESSAGE.search(str(error))
-            print(f"tally: {'WARNING: ' if is_allowed else ''}{error}", file=sys.stderr, flush=True)
-            if not is_allowed:
-                LIBRARY.tally_abort(self._comm, error.status)
+            print(f"tally: {error}", file=sys.stderr, flush=True)
+            LIBRARY.tally_abort(self._comm, error.status)

@@ -6,6 +6,7 @@
 
 #include "run/checkpoint/loaded.h"
 
+#include "base/cause.h"
 #include "base/system/mapped_files.h"
 #include "base/text.h"
 #include "comm/collective/reduce.h"
@@ -87,8 +88,7 @@ static tally_status read_file(const loaded *l, loaded_file *file, const char *na
     void *at =
         mmap(NULL, file->mapped, PROT_READ, MAP_PRIVATE, fileno(file->stream), 0);
 
-    if (at == MAP_FAILED)
-        return TALLY_FAIL(FILE, "cannot map %s: %s", file->path, strerror(errno));
+    if (at == MAP_FAILED) return TALLY_FAIL_ERRNO(errno, "cannot map %s", file->path);
     TALLY_TRY(tally_mapping_add((file_mapping){at, file->mapped, file->path},
                                 fileno(file->stream)));
     file->mapping = at;

@@ -6,6 +6,7 @@
 
 #include "run/checkpoint/rescue.h"
 
+#include "base/cause.h"
 #include "base/file.h"
 #include "base/status.h"
 #include "data/messages/advice.h"
@@ -64,6 +65,8 @@ tally_status tally_rescue(tally_run *run, const tally_checkpoint *what)
     }
     if (!tally_error_agreed()) return status; /* a rank was lost */
     if (status == TALLY_BUSY) return status;  /* another run continues this one */
+    const bool is_own = tally_error_is_own();
+
     if (save_beside(run, what))
         status = TALLY_FAIL(
             FILE,
@@ -77,5 +80,6 @@ tally_status tally_rescue(tally_run *run, const tally_checkpoint *what)
             "%s",
             lost.sentence, (unsigned long long)what->step,
             TALLY_QUOTED(tally_folder_path(run->folder)));
+    tally_error_set_own(is_own);
     return tally_error_adopt(status, tally_error_sentence());
 }

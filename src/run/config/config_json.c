@@ -5,6 +5,7 @@
  * Values are text, as a user would type them, so that reading is tally_run_set and a
  * number loses no digit. */
 
+#include "base/cause.h"
 #include "base/text.h"
 #include "run/config/precedence.h"
 
@@ -19,7 +20,8 @@ tally_status tally_config_print(const tally_config *c, char *text, size_t most)
         TALLY_TRY(tally_option_print(o, c, value, sizeof value));
         if (value[0] &&
             !tally_text_append(text, most, &used, "%s = %s\n", o->name, value))
-            return TALLY_FAIL(MEMORY, "the options do not fit in %zu bytes", most);
+            return TALLY_FAIL_BECAUSE(MEMORY, NAMED_LIMIT,
+                                      "the options do not fit in %zu bytes", most);
     }
     return TALLY_OK;
 }

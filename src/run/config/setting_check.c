@@ -2,6 +2,7 @@
 
 #include "tally/probe.h"
 
+#include "base/cause.h"
 #include "base/option.h"
 #include "base/text.h"
 #include "data/augment/augment.h"
@@ -186,7 +187,8 @@ tally_status tally_setting_check(const char *field, const char *typed,
     if (strcmp(field, "strategy") == 0 && strchr(value, ':'))
         return refuse_strategy_keys(value);
     if (strcmp(field, "strategy") == 0)
-        return tally_family_find(&tally_strategy_family, value, &row);
+        return tally_error_set_cause(
+            tally_family_find(&tally_strategy_family, value, &row), TALLY_CAUSE_USAGE);
     if (strcmp(field, "data") == 0 && tally_config_is_path(value)) return TALLY_OK;
     if (strcmp(field, "model") == 0 && tally_players_model(value) != value)
         return check_player(tally_players_model(value));

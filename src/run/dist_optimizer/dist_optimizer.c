@@ -6,6 +6,7 @@
 #include "base/declaration.h"
 #include "comm/collective/blocking.h"
 #include "comm/comm.h"
+#include "comm/monitor/survey.h"
 #include "comm/monitor/watch.h"
 #include "comm/progress_on_demand.h"
 #include "comm/tags.h"
@@ -206,7 +207,7 @@ tally_status tally_dist_optimizer_open(tally_dist_optimizer *o, tally_comm *comm
     TALLY_TRY(share_weights(o, w));
     TALLY_TRY(tally_agree(comm, tally_gather_open(&o->arrivals, comm, TALLY_CONTROL,
                                                   ARRIVALS_NUMBER, sizeof(uint64_t))));
-    o->arrivals.task.what = "farewell of";
+    o->arrivals.task.what = TALLY_FAREWELL;
     /* The job that owns the watchdog may be in the middle of a step. */
     if (comm->watch) TALLY_TRY(tally_comm_split(comm, 0, comm->rank, &o->split));
     TALLY_TRY(tally_run_open(&o->run, o->split ? o->split : comm));

@@ -19,8 +19,8 @@
 #include "base/status.h"
 #include "comm/collective/blocking.h"
 #include "model/forward_gradient.h"
-#include "parallel/attack/attack.h"
 #include "run/internals.h"
+#include "train/learner/byzantine.h"
 #include "train/observer.h"
 #include "train/trainer.h"
 
@@ -57,7 +57,7 @@ bool run_fine_tunes(const tally_run *run)
 
 bool run_is_attacked(const tally_run *run)
 {
-    return run->attack.ops && !tally_attack_only_delays(run->attack.ops);
+    return byzantine_alters(&run->attack);
 }
 
 static uint64_t hash_weights(const tally_run *run)
@@ -103,8 +103,7 @@ static double untrained_loss(const run_outcome *o, const tally_run *run)
 
 const char *run_outcome_advice(const run_outcome *o, const tally_run *run)
 {
-    if (run_is_attacked(run))
-        return "--attack is the likely cause; compare with a run without it";
+    if (run_is_attacked(run)) return byzantine_divergence_advice(&run->attack);
     if (!tally_trainer_has(run->trainer, TALLY_STEPS_BY_RULE))
         return run->step < MIN_ITERATIONS
                    ? "try more iterations, or --strategy allreduce"

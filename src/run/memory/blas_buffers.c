@@ -6,6 +6,7 @@
 
 #include "run/memory/blas_buffers.h"
 
+#include "base/cause.h"
 #include "base/digits.h"
 #include "base/system/memory.h"
 #include "base/text.h"
@@ -80,8 +81,7 @@ tally_status blas_buffers_reserve(size_t threads)
 
     pthread_mutex_unlock(&reserved.lock);
     if (fits) return TALLY_OK;
-    return TALLY_FAIL(
-        MEMORY,
+    return TALLY_FAIL_BECAUSE(MEMORY, NAMED_LIMIT,
         "OpenBLAS's buffers for %zu thread%s take up to %s GB, and ulimit -%c "
         "allows the whole process %s GB; raise the limit%s",
         threads, tally_text_plural(threads),

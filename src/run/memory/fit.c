@@ -3,6 +3,7 @@
 
 #include "run/memory/fit.h"
 
+#include "base/cause.h"
 #include "base/digits.h"
 #include "base/scalar.h"
 #include "base/system/memory.h"
@@ -307,13 +308,13 @@ static tally_status check_stage(const memory_job *job, const tally_comm *c,
         return TALLY_OK;
     }
     if (job->options.pipeline > 1) snprintf(part, sizeof part, "stage %zu", stage);
-    return TALLY_FAIL(MEMORY,
-                      "the %.1f million weights of %s take %s GB; with gradients, "
-                      "optimizer state%s and activations a rank needs %s GB%s; %s",
-                      1e-6 * (double)a.m.parameters, part,
-                      TALLY_DIGITS(1e-9 * a.m.weights, 3),
-                      a.m.frozen > 0 ? ", frozen weights" : "",
-                      TALLY_DIGITS(1e-9 * rank_memory_total(&a.m), 3), limit, advice);
+    return TALLY_FAIL_BECAUSE(
+        MEMORY, NAMED_LIMIT,
+        "the %.1f million weights of %s take %s GB; with gradients, "
+        "optimizer state%s and activations a rank needs %s GB%s; %s",
+        1e-6 * (double)a.m.parameters, part, TALLY_DIGITS(1e-9 * a.m.weights, 3),
+        a.m.frozen > 0 ? ", frozen weights" : "",
+        TALLY_DIGITS(1e-9 * rank_memory_total(&a.m), 3), limit, advice);
 }
 
 tally_status memory_fit_check(const memory_job *job, const tally_comm *c)

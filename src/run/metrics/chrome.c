@@ -11,6 +11,7 @@
 
 #include "run/metrics/chrome.h"
 
+#include "base/cause.h"
 #include "base/printable.h"
 
 #include <errno.h>
@@ -144,8 +145,7 @@ tally_status chrome_publish(chrome_file *f, const char *path)
     if (!f->status) f->status = tally_file_finish(&f->file);
     tally_file_close(&f->file);
     if (!f->status && rename(fresh, path) != 0)
-        f->status = TALLY_FAIL(FILE, "cannot rename %s to %s: %s", fresh, path,
-                               strerror(errno));
+        f->status = TALLY_FAIL_ERRNO(errno, "cannot rename %s to %s", fresh, path);
     if (f->status) unlink(fresh);
     return f->status;
 }

@@ -11,6 +11,7 @@
 #include "run/metrics/metrics.h"
 
 #include "base/allocation.h"
+#include "base/cause.h"
 #include "base/file.h"
 #include "base/strbuf.h"
 #include "base/system/space.h"
@@ -227,8 +228,8 @@ static tally_status flush_checked(tally_metrics *m)
 {
     tally_metrics_flush(m);
     if (!m->write_error && !m->sync_error) return TALLY_OK;
-    return TALLY_FAIL(FILE, "cannot write %s: %s", m->path,
-                      strerror(m->write_error ? m->write_error : m->sync_error));
+    return TALLY_FAIL_ERRNO(m->write_error ? m->write_error : m->sync_error,
+                            "cannot write %s", m->path);
 }
 
 tally_status tally_metrics_check(tally_metrics *metrics)

@@ -9,6 +9,7 @@
 
 #include "tools/console/arguments.h"
 
+#include "base/cause.h"
 #include "base/file.h"
 #include "base/option.h"
 #include "base/spec/pairs.h"
@@ -259,7 +260,7 @@ static tally_status unknown(const cli_grammar *g, const char *name, const char *
     char near[64], owners[192] = "";
 
     if (advice)
-        return TALLY_FAIL(OPTION, "%s has no option --%s; %s", g->command, name,
+        return TALLY_FAIL_BECAUSE(OPTION, USAGE, "%s has no option --%s; %s", g->command, name,
                           advice);
     for (const cli_flag *f = g->flags; f->name; f++)
         tally_text_nearer(name, f->name, &nearest);
@@ -268,11 +269,11 @@ static tally_status unknown(const cli_grammar *g, const char *name, const char *
     else
         find_owners(g->command, name, owners, sizeof owners);
     if (!nearest)
-        return TALLY_FAIL(OPTION, "%s has no option --%s%s", g->command, name, owners);
+        return TALLY_FAIL_BECAUSE(OPTION, USAGE, "%s has no option --%s%s", g->command, name, owners);
     snprintf(near, sizeof near, "%s", nearest);
     for (char *p = near; *p; p++)
         if (*p == '_') *p = '-';
-    return TALLY_FAIL(OPTION, "%s has no option --%s%s; did you mean --%s?", g->command,
+    return TALLY_FAIL_BECAUSE(OPTION, USAGE, "%s has no option --%s%s; did you mean --%s?", g->command,
                       name, owners, near);
 }
 
@@ -367,7 +368,7 @@ static tally_status read_option(const cli_grammar *g, int count, char *const *wo
     if (flag) return read_flag(flag, name, false, count, words, at);
     if (!tally_config_knows(name, &nearest)) return unknown(g, name, nearest);
     if (g->takes && !g->takes(tally_config_field(name, field)))
-        return TALLY_FAIL(OPTION, "%s does not use --%s", g->command, name);
+        return TALLY_FAIL_BECAUSE(OPTION, USAGE, "%s does not use --%s", g->command, name);
     const char *value = option_value(name, strchr(word, '='), count, words, at);
 
     return value ? set(run, name, value)
@@ -378,7 +379,7 @@ static tally_status unknown_short(const cli_grammar *g, const char *word)
 {
     const char *advice = tally_alias_advice(TALLY_ALIAS_FLAG, NULL, word + 1);
 
-    return TALLY_FAIL(OPTION, "%s does not know %s; %s", g->command, word,
+    return TALLY_FAIL_BECAUSE(OPTION, USAGE, "%s does not know %s; %s", g->command, word,
                       advice ? advice : "its flags begin with --");
 }
 
@@ -455,10 +456,10 @@ tally_status cli_arguments_read(const cli_grammar *grammar, int count,
         } else if (words[i][0] == '-') {
             return unknown_short(grammar, words[i]);
         } else if (!grammar->file) {
-            return TALLY_FAIL(OPTION, "%s takes only flags, not %s", grammar->command,
+            return TALLY_FAIL_BECAUSE(OPTION, USAGE, "%s takes only flags, not %s", grammar->command,
                               words[i]);
         } else if (file) {
-            return TALLY_FAIL(OPTION, "%s takes one run file; %s is a second",
+            return TALLY_FAIL_BECAUSE(OPTION, USAGE, "%s takes one run file; %s is a second",
                               grammar->command, words[i]);
         } else {
             TALLY_TRY(read_file_argument(words[i], grammar->contents, run));

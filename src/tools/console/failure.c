@@ -12,27 +12,26 @@
 
 #include "tally/collective.h"
 
+#include "base/cause.h"
 #include "base/system/memory.h"
 #include "comm/transport/mpi/launcher.h"
 #include "comm/transport/sim/sim.h"
 
-#include <errno.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <time.h>
 
 enum { MEET_SECONDS = 300 };
 
-static void print(const cli_failure *f, const char *rank)
+static void print(const cli_failure *f, tally_status status, const char *rank)
 {
     const char *sentence = tally_error_sentence();
     char limit[] = "ulimit -v";
     const double allowed = tally_memory_process_limit(&limit[8]),
                  machine = (double)tally_memory_hard_limit();
 
-    if (strstr(sentence, "no memory") || strstr(sentence, strerror(ENOMEM)))
+    if (status == TALLY_MEMORY && tally_error_cause() != TALLY_CAUSE_NAMED_LIMIT)
         fprintf(
             stderr,
             "tally: %s%s; %s allows %.3g GB: raise the limit, or use a smaller model or input\n",
@@ -56,14 +55,14 @@ static bool speaks(uint64_t rank)
     return !tally_error_agreed();
 }
 
-void cli_failure_print(cli_failure *f)
+void cli_failure_print(cli_failure *f, tally_status status)
 {
     char who[32] = "";
     uint64_t rank = 0;
 
     if (!f->handled && tally_launcher_rank(getenv, &rank) && rank > 0)
         snprintf(who, sizeof who, "rank %llu: ", (unsigned long long)rank);
-    if (!f->handled && speaks(rank)) print(f, who);
+    if (!f->handled && speaks(rank)) print(f, status, who);
     f->handled = true;
 }
 
@@ -74,7 +73,7 @@ tally_status cli_failure_on_rank(cli_failure *f, tally_comm *c, tally_status sta
     if (status == TALLY_OK) return status;
     if (sim_is_seeded(c)) f->is_seeded = true;
     if (tally_error_agreed() || status == TALLY_STOPPED) {
-        if (c->rank == 0) print(f, "");
+        if (c->rank == 0) print(f, status, "");
         f->handled = true;
         return status;
     }
@@ -83,7 +82,7 @@ tally_status cli_failure_on_rank(cli_failure *f, tally_comm *c, tally_status sta
         __atomic_exchange_n(&f->handled, true, __ATOMIC_SEQ_CST))
         return status;
     if (c->size > 1) snprintf(rank, sizeof rank, "rank %d: ", c->rank);
-    print(f, rank);
+    print(f, status, rank);
     if (c->size > 1) tally_abort(c, (int)status);
     return status;
 }

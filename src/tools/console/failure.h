@@ -12,7 +12,7 @@ typedef struct cli_failure {
 } cli_failure;
 
 /* "tally: rate=0 is not in (0, inf)", unless it is handled already. */
-void cli_failure_print(cli_failure *f);
+void cli_failure_print(cli_failure *f, tally_status status);
 
 /* On every rank at the end of its part.  What all ranks know of is printed by rank 0
  * alone; what one rank alone met is printed by that rank, which then ends all others.

@@ -90,17 +90,11 @@ static tally_status stopped(const tune_job *j, const tune_group *g)
 
 /* ---- on each rank ---- */
 
-/* Removes "rank 0: " from the message, because the error concerns the whole search. */
+/* An error of rank 0 concerns the whole search, so its message does not name that rank. */
 static tally_status agree(tally_comm *all, tally_status mine)
 {
-    static const char who[] = "rank 0: ";
-    tally_status status = tally_agree(all, mine);
-    const char *message = tally_error_sentence();
-
-    if (!status || strncmp(message, who, strlen(who)) != 0) return status;
-    char rest[1024];
-    snprintf(rest, sizeof rest, "%s", message + strlen(who));
-    return tally_error_adopt(status, rest);
+    if (mine && all->rank == 0) (void)tally_error_adopt(mine, tally_error_sentence());
+    return tally_agree(all, mine);
 }
 
 static tally_status prepare(tune_group *g)

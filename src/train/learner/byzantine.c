@@ -85,5 +85,17 @@ void byzantine_defer_delay(tally_learner *l)
 
 void byzantine_wrap_rounds(tally_learner *l, tally_attack *a)
 {
-    if (a && a->ops && !tally_attack_only_delays(a->ops)) byzantine_wrap(l, a);
+    if (byzantine_alters(a)) byzantine_wrap(l, a);
+}
+
+bool byzantine_alters(const tally_attack *a)
+{
+    return a && a->ops && !tally_attack_only_delays(a->ops);
+}
+
+const char *byzantine_divergence_advice(const tally_attack *a)
+{
+    return byzantine_alters(a)
+               ? "--attack is the likely cause; compare with a run without it"
+               : "try a lower --lr, --warmup or --clip norm:max=1";
 }

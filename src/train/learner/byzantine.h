@@ -28,4 +28,10 @@ tally_status byzantine_end_gradient(tally_learner *l, const tally_step *t,
 /* Applies l's attack to v in place, for a message that bypasses tally_learner_submit.  Collective. */
 tally_status byzantine_falsify(tally_learner *l, uint64_t step, tally_real *v);
 
+/* Whether an attack changes gradients or messages, instead of only delaying them.  a may be NULL. */
+bool byzantine_alters(const tally_attack *a);
+
+/* What to try after a divergence, with or without such an attack. */
+const char *byzantine_divergence_advice(const tally_attack *a);
+
 #endif

@@ -17,6 +17,7 @@
 #include "comm/tags.h"
 #include "parallel/codec/codec.h"
 #include "train/cost.h"
+#include "train/learner/byzantine.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -125,7 +126,8 @@ static tally_status fail_diverged(step_agreement *a)
     TALLY_TRY(tally_gather_to_root(a->comm, &a->mine, sizeof a->mine, &all));
     if (all && step_report_read(all, a->comm->size, a->step + 1, a->layout)) {
         step_overflow_hint(a->exchange, hint, sizeof hint);
-        snprintf(message, sizeof message, "%.700s%s", tally_error_sentence(), hint);
+        snprintf(message, sizeof message, "%.600s; %s%s", tally_error_sentence(),
+                 byzantine_divergence_advice(a->attack), hint);
     }
     TALLY_TRY(tally_broadcast(a->comm, 0, message, sizeof message));
     return tally_error_adopt(TALLY_FAIL(DIVERGED, "%s", message), message);

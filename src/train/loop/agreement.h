@@ -13,6 +13,7 @@ typedef struct step_agreement {
     tally_comm *comm;
     const tally_layout *layout;
     const tally_exchange *exchange; /* named where its compressor may have overflowed */
+    const tally_attack *attack; /* named as the cause of a divergence; may be NULL */
     const tally_observer *observer; /* is warned of values that are not finite */
     uint64_t check_every;           /* steps between checks for those; 0: never */
     bool has_stages;                /* of a pipeline */

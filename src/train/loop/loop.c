@@ -331,6 +331,7 @@ static void borrow(train_loop *l, tally_run *run, train_speed speed)
     l->agreement = (step_agreement){.comm = run->comm,
                                     .layout = &run->f->layout,
                                     .exchange = &run->exchange,
+                                    .attack = &run->attack,
                                     .observer = &run->observer,
                                     .check_every = run->options->census};
 }

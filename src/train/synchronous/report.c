@@ -89,9 +89,7 @@ static tally_status diverged(const step_report *all, int rank, uint64_t step,
         snprintf(tensor, sizeof tensor, "first tensor not finite: %s of the %s",
                  layout->tensors[bad->bad_tensor - 1].name,
                  bad->bad_weights ? "weights" : "gradient");
-    snprintf(sentence, sizeof sentence,
-             "rank %d: the loss of step %llu is %g (%s); try a lower --lr, "
-             "--warmup or --clip norm:max=1",
+    snprintf(sentence, sizeof sentence, "rank %d: the loss of step %llu is %g (%s)",
              rank, (unsigned long long)step, loss, tensor);
     return tally_error_adopt(TALLY_FAIL(DIVERGED, "%s", sentence), sentence);
 }

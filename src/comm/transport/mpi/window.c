@@ -5,6 +5,7 @@
  * for large windows, which must be aligned to get huge pages, and in a job that survives ranks:
  * there Open MPI 5 warns of any window, and no parameter turns that off. */
 
+#include "base/cause.h"
 #include "base/scalar.h"
 #include "comm/transport/mpi/launcher.h"
 #include "comm/transport/mpi/library.h"
@@ -199,8 +200,7 @@ static tally_status open_window(tally_comm *c, mpi_window *w)
     if (fits)
         return TALLY_FAIL(MEMORY, "cannot map %zu bytes of shared memory in %s: %s",
                           bytes, path, strerror(error));
-    return TALLY_FAIL(
-        MEMORY,
+    return TALLY_FAIL_BECAUSE(MEMORY, NAMED_LIMIT,
         "%s has no room for %zu bytes of shared memory: enlarge it (mount "
         "-o remount,size=2g %s; for a container, --shm-size=2g)",
         path, bytes, path);

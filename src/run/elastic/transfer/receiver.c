@@ -5,6 +5,7 @@
 #include "run/elastic/transfer/receiver.h"
 
 #include "base/allocation.h"
+#include "base/cause.h"
 #include "comm/collective/blocking.h"
 #include "run/checkpoint/lock.h"
 
@@ -56,7 +57,7 @@ static tally_status append(const char *piece, const char *path, uint64_t offset)
 
     if (descriptor >= 0) written &= close(descriptor) == 0;
     if (written) return TALLY_OK;
-    return TALLY_FAIL(FILE, "cannot write %s: %s", path, strerror(errno));
+    return TALLY_FAIL_ERRNO(errno, "cannot write %s", path);
 }
 
 static tally_status finish_file(file_receiver *r)
@@ -72,8 +73,7 @@ static tally_status finish_file(file_receiver *r)
     if (h->offset && !h->original[0]) return append(r->partial, path, h->offset);
     TALLY_TRY(tally_directory_make(folder));
     if (rename(r->partial, path) == 0) return tally_directory_sync(folder);
-    return TALLY_FAIL(FILE, "cannot rename %s to %s: %s", r->partial, path,
-                      strerror(errno));
+    return TALLY_FAIL_ERRNO(errno, "cannot rename %s to %s", r->partial, path);
 }
 
 /* ---- messages ---- */

@@ -3,6 +3,7 @@
  * The destination is therefore complete or unchanged.  A file is replaced; a folder that
  * has files is not, because it may be a model that Tally did not write. */
 
+#include "base/cause.h"
 #include "data/text/tokenizer/files.h"
 #include "run/checkpoint/rewind/location.h"
 #include "tools/export/export.h"
@@ -30,9 +31,7 @@ static tally_status check_folder(const char *path)
     size_t entries = 0;
 
     if (!folder && errno == ENOENT) return TALLY_OK;
-    if (!folder)
-        return TALLY_FAIL(FILE, "cannot write the folder %s: %s", path,
-                          strerror(errno));
+    if (!folder) return TALLY_FAIL_ERRNO(errno, "cannot write the folder %s", path);
     while (entries <= 2 && readdir(folder))
         entries++;
     closedir(folder);
@@ -68,7 +67,7 @@ static tally_status write_and_rename(const language_model *lm, const export_requ
     tally_status status = write_staged(lm, r, staged);
 
     if (!status && rename(staged, path) != 0)
-        status = TALLY_FAIL(FILE, "cannot write %s: %s", path, strerror(errno));
+        status = TALLY_FAIL_ERRNO(errno, "cannot write %s", path);
     if (!status) return tally_directory_sync(above);
     if (unlink(staged) == 0) return status;
     if (tally_path(above, "%s/" TALLY_TEMPLATE_FOLDER, staged) == TALLY_OK)

@@ -3,6 +3,7 @@
  * An oversized push ends the run instead, because Open MPI 4.1 has overrun the buffer by then. */
 
 #include "data/sequences.h"
+#include "train/learner/byzantine.h"
 #include "train/server/store/serve.h"
 
 #include <math.h>
@@ -56,11 +57,10 @@ const char *tally_store_find_fault(const tally_store *s, const tally_client *p)
 static tally_status check_rejections(const tally_store *s, uint64_t max_per_worker)
 {
     if (s->in_vain < max_per_worker * (uint64_t)s->count) return TALLY_OK;
-    return TALLY_FAIL(
-        DIVERGED,
-        "%llu pushes in a row were rejected; the last one %s; try a lower "
-        "--lr, --warmup or --clip norm:max=1",
-        (unsigned long long)s->in_vain, s->fault);
+    return TALLY_FAIL(DIVERGED,
+                      "%llu pushes in a row were rejected; the last one %s; %s",
+                      (unsigned long long)s->in_vain, s->fault,
+                      byzantine_divergence_advice(s->job->learner->attack));
 }
 
 tally_status tally_store_refuse(tally_store *s, tally_client *p, const char *fault)

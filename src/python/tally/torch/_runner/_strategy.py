@@ -64,7 +64,7 @@ class Strategy:
                 return FlatOptimizer({"weight": (64, 64)}, np.zeros(64 * 64, REAL), comm,
                                      self.round_options() if self.every else self.options).close()
             except TallyError as error:
-                if last == "outer" or "mix.last" not in str(error):  # a plain mean would bypass a robust aggregate or a vote
+                if last == "outer" or error.status != TallyError.OPTION:  # a plain mean would bypass a robust aggregate or a vote
                     raise
 
     def for_run(self, steps: int) -> Strategy:

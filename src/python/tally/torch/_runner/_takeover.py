@@ -213,5 +213,5 @@ class Takeover:
 
     def explain(self, error: BaseException) -> str:
         """Returns the likely cause of collectives that do not match."""
-        is_mismatch = isinstance(error, TallyError) and error.status == TallyError.MISMATCH and "all_reduce" in str(error)
+        is_mismatch = isinstance(error, TallyError) and error.status == TallyError.MISMATCH
         return f"tally: {UNEQUAL_STEPS}" if is_mismatch and self._two_levels else ""
