@@ -17,7 +17,7 @@
 #include "comm/comm.h"
 #include "comm/transport/sim/sim.h"
 #include "kernels/machine/quota.h"
-#include "run/memory/blas_buffers.h"
+#include "kernels/gemm/blas_buffers.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -24,7 +24,7 @@
 #include "comm/collective/blocking.h"
 #include "comm/subset.h"
 #include "comm/transport/mpi/transport.h"
-#include "run/memory/blas_buffers.h"
+#include "kernels/gemm/blas_buffers.h"
 #include "run/setup/stages.h"
 #include "tools/bench/contender.h"
 #include "tools/bench/entries.h"

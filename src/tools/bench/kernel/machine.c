@@ -12,7 +12,7 @@
 #include "base/scalar.h"
 #include "base/system/clock.h"
 #include "kernels/gemm/gemm.h"
-#include "run/memory/blas_buffers.h"
+#include "kernels/gemm/blas_buffers.h"
 #include "tools/bench/bench.h"
 
 #include <math.h>

@@ -4,7 +4,7 @@
  * retries forever if the mapping fails.  If the buffers are mapped before the model, a lack of
  * memory fails one of Tally's allocations instead, which is reported. */
 
-#include "run/memory/blas_buffers.h"
+#include "kernels/gemm/blas_buffers.h"
 
 #include "base/cause.h"
 #include "base/digits.h"

@@ -1,7 +1,7 @@
 /* blas_buffers.h — OpenBLAS's buffers under ulimit -v or -d. */
 
-#ifndef TALLY_RUN_MEMORY_BLAS_BUFFERS_H
-#define TALLY_RUN_MEMORY_BLAS_BUFFERS_H
+#ifndef TALLY_KERNELS_GEMM_BLAS_BUFFERS_H
+#define TALLY_KERNELS_GEMM_BLAS_BUFFERS_H
 
 #include "tally/status.h"
 
