@@ -15,13 +15,13 @@
 #include "kernels/gemm/gemm.h"
 
 #include "base/scalar.h"
+#include "kernels/gemm/blas_threads.h"
 #include "kernels/gemm/double_tiles.h"
 #include "kernels/gemm/onednn.h"
 #include "kernels/gemm/packed/packed.h"
 #include "kernels/gemm/row_sums.h"
 #include "kernels/gemm/streaming.h"
 #include "kernels/machine/isa.h"
-#include "kernels/machine/openmp.h"
 #include "kernels/machine/reproducible.h"
 
 #include <cblas.h>
@@ -67,13 +67,6 @@ static const choice table[] = {
     {ANY,      MANY, MANY, HUGE_VAL, HUGE_VAL, false, TALLY_SGEMM },
 };
 
-/* A build of OpenBLAS on OpenMP has as many threads as that gives the calling thread,
- * and they would spin against those of the team; returns what to put back. */
-static int limit_openblas(void)
-{
-    return openblas_get_parallel() == OPENBLAS_OPENMP ? tally_openmp_threads(1) : 0;
-}
-
 /* One row by a b^T: what multiplies matrices would first copy all of b. */
 static void by_row(const tally_gemm *g)
 {
@@ -98,10 +91,10 @@ static void by_blas(const tally_gemm *g)
     tally_real beta = g->add ? 1 : 0;
 
     if (rows == 0 || columns == 0) return;
-    int before = limit_openblas();
+    SCOPED_BLAS_CALL;
+
     if (rows == 1 && g->turn == TALLY_NT) {
         by_row(g);
-        tally_openmp_threads(before);
         return;
     }
 #ifdef TALLY_DOUBLE
@@ -111,7 +104,6 @@ static void by_blas(const tally_gemm *g)
     cblas_sgemm(CblasRowMajor, turn_a, turn_b, rows, columns, inner, 1, g->a, row_a,
                 g->b, row_b, beta, g->c, row_c);
 #endif
-    tally_openmp_threads(before);
 }
 
 static double count_terms(tally_product p)
@@ -375,6 +367,7 @@ void tally_tile_subtract(tally_product p, size_t stride, const double *a,
                          const double *b, double *c)
 {
     const int rows = (int)p.rows, inner = (int)p.inner, n = (int)stride;
+    SCOPED_BLAS_CALL;
 
     if (a == b)
         cblas_dsyrk(CblasRowMajor, CblasLower, CblasNoTrans, rows, inner, -1, a, n, 1,
@@ -387,17 +380,11 @@ void tally_tile_subtract(tally_product p, size_t stride, const double *a,
 void tally_tile_multiply_lower(tally_product p, size_t stride, const double *l,
                                bool transposed, double *c)
 {
+    SCOPED_BLAS_CALL;
+
     cblas_dtrmm(CblasRowMajor, CblasRight, CblasLower,
                 transposed ? CblasTrans : CblasNoTrans, CblasNonUnit, (int)p.rows,
                 (int)p.columns, 1, l, (int)stride, c, (int)stride);
-}
-
-void tally_gemm_serialize_blas(void)
-{
-    int before = limit_openblas();
-
-    openblas_set_num_threads(1);
-    tally_openmp_threads(before);
 }
 
 const char *tally_gemm_core(void)

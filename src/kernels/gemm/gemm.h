@@ -114,9 +114,6 @@ void tally_gemm_in(bool int16, tally_turn turn, tally_product p, const tally_rea
 /* Allocates a workspace of the packed kernels, which stays; false without memory. */
 bool tally_gemm_reserve_workspace(void);
 
-/* Turns off OpenBLAS's own threads, which would spin against ours. */
-void tally_gemm_serialize_blas(void);
-
 /* The way that tally_gemm_share takes, given the shape, the types of the operands and the zeros of a. */
 tally_way tally_gemm_way_of(const tally_gemm *g);
 

@@ -5,6 +5,7 @@
 
 #include "base/scalar.h"
 #include "kernels/gemm/bf16.h"
+#include "kernels/gemm/blas_threads.h"
 #include "kernels/gemm/gemm.h"
 #include "kernels/gemm/packed/packed.h"
 #include "kernels/machine/isa.h"
@@ -217,7 +218,7 @@ void tally_gemm_tn(tally_product p, const tally_real *a, const tally_real *b, bo
 void tally_gemm_threads(size_t threads)
 {
     atomic_store(&wanted, threads > 0 ? tally_min(threads, TALLY_TEAM_MOST) : 1);
-    tally_gemm_serialize_blas();
+    blas_threads_disable();
 }
 
 size_t tally_gemm_thread_count(void)

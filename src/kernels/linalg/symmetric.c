@@ -8,6 +8,8 @@
 
 #include "kernels/linalg/symmetric.h"
 
+#include "kernels/gemm/blas_threads.h"
+
 #include <lapack.h>
 
 #include <assert.h>
@@ -42,6 +44,7 @@ tally_status tally_tridiagonal(size_t n, double *diagonal, double *off_diagonal,
     if (has_nan(diagonal, n) || has_nan(off_diagonal, n - 1))
         return not_finite("eigenvalues");
     lapack_int size = (lapack_int)n, query = -1, integers, info;
+    SCOPED_BLAS_CALL;
     double optimal;
 
     LAPACK_dstevd("V", &size, diagonal, off_diagonal, vectors, &size, &optimal, &query,
@@ -62,6 +65,7 @@ tally_status tally_eigenpairs(size_t n, double *a, double *values)
     assert(n > 0 && n <= INT_MAX);
     if (lower_triangle_has_nan(a, n)) return not_finite("eigenvalues");
     lapack_int size = (lapack_int)n, query = -1, info;
+    SCOPED_BLAS_CALL;
     double optimal;
 
     LAPACK_dsyev("V", "U", &size, a, &size, values, &optimal, &query, &info);
@@ -78,6 +82,7 @@ tally_status tally_cholesky(size_t n, double *a, bool *definite)
 {
     assert(n > 0 && n <= INT_MAX);
     lapack_int size = (lapack_int)n, info;
+    SCOPED_BLAS_CALL;
 
     *definite = false;
     if (lower_triangle_has_nan(a, n)) return not_finite("Cholesky factor");
@@ -89,6 +94,7 @@ tally_status tally_cholesky(size_t n, double *a, bool *definite)
 void tally_solve_lower(size_t n, const double *l, bool transposed, double *b)
 {
     lapack_int size = (lapack_int)n, one = 1, info;
+    SCOPED_BLAS_CALL;
 
     LAPACK_dtrtrs("U", transposed ? "N" : "T", "N", &size, &one, l, &size, b, &size,
                   &info);
@@ -97,6 +103,7 @@ void tally_solve_lower(size_t n, const double *l, bool transposed, double *b)
 void tally_invert_factored(size_t n, double *l)
 {
     lapack_int size = (lapack_int)n, info;
+    SCOPED_BLAS_CALL;
 
     LAPACK_dpotri("U", &size, l, &size, &info);
     for (size_t i = 0; i < n; i++)
@@ -107,6 +114,7 @@ void tally_invert_factored(size_t n, double *l)
 bool tally_tile_inverse_factor(size_t n, size_t stride, double *a)
 {
     lapack_int size = (lapack_int)n, leading = (lapack_int)stride, info;
+    SCOPED_BLAS_CALL;
 
     LAPACK_dpotrf("U", &size, a, &leading, &info);
     if (info != 0) return false;
@@ -119,6 +127,7 @@ bool tally_tile_inverse_factor(size_t n, size_t stride, double *a)
 void tally_tile_gram(size_t n, size_t stride, double *m)
 {
     lapack_int size = (lapack_int)n, leading = (lapack_int)stride, info;
+    SCOPED_BLAS_CALL;
 
     LAPACK_dlauum("U", &size, m, &leading, &info);
 }

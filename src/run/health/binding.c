@@ -16,8 +16,8 @@
 #include "comm/collective/records/fold.h"
 #include "comm/comm.h"
 #include "comm/transport/sim/sim.h"
-#include "kernels/machine/quota.h"
 #include "kernels/gemm/blas_buffers.h"
+#include "kernels/machine/quota.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -11,8 +11,8 @@
 #include "base/allocation.h"
 #include "base/scalar.h"
 #include "base/system/clock.h"
-#include "kernels/gemm/gemm.h"
 #include "kernels/gemm/blas_buffers.h"
+#include "kernels/gemm/gemm.h"
 #include "tools/bench/bench.h"
 
 #include <math.h>
