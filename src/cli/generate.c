@@ -6,11 +6,13 @@
 
 #include "base/digits.h"
 #include "base/printable.h"
+#include "base/scalar.h"
 #include "base/system/clock.h"
 #include "base/text.h"
 #include "data/text/characters.h"
 #include "data/text/chat.h"
 #include "data/text/chat/templates.h"
+#include "kernels/gemm/blas_buffers.h"
 #include "kernels/gemm/gemm.h"
 #include "kernels/machine/topology.h"
 #include "tools/console/command.h"
@@ -317,7 +319,7 @@ static tally_status write_text(const job *j, tally_inference *model)
 static size_t threads_for(const settings *s, const tally_inference *model)
 {
     if (s->threads) return (size_t)s->threads;
-    return model->info.parameters < 20000000 ? 1 : tally_topology_threads(1);
+    return model->info.parameters < 20000000 ? 1 : tally_min(tally_topology_threads(1), blas_buffers_max_threads());
 }
 
 static tally_status run_locally(const void *context)
@@ -333,7 +335,9 @@ static tally_status run_locally(const void *context)
     tally_gemm_threads(threads_for(j->settings, model));
     const char *warning = tally_inference_warning(model);
     if (*warning) cli_say(stderr, "tally: warning: ", warning);
-    tally_status status = write_text(j, model);
+    tally_status status = blas_buffers_reserve(tally_gemm_thread_count());
+
+    if (!status) status = write_text(j, model);
     tally_inference_close(model);
     return status;
 }

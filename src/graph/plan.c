@@ -18,6 +18,7 @@
 #include "base/digits.h"
 #include "base/system/memory.h"
 #include "graph/op/op.h"
+#include "kernels/gemm/blas_buffers.h"
 #include "kernels/machine/reproducible.h"
 
 #include <stdint.h>
@@ -524,6 +525,8 @@ static tally_status open_plan(tally_graph_plan **made, tally_graph *g, size_t ro
 
 tally_status tally_graph_plan_open(tally_graph_plan **made, tally_graph *g, size_t rows)
 {
+    *made = NULL;
+    TALLY_TRY(blas_buffers_reserve(1));
     return open_plan(made, g, rows, false);
 }
 

@@ -10,6 +10,7 @@
 #include "base/digits.h"
 #include "base/system/memory.h"
 #include "base/text.h"
+#include "kernels/gemm/blas_threads.h"
 #include "kernels/gemm/onednn.h"
 
 #include <math.h>
@@ -74,6 +75,7 @@ tally_status blas_buffers_reserve(size_t threads)
 
     if (allowed >= (double)RLIM_INFINITY || !blas_memory_alloc || !blas_memory_free)
         return TALLY_OK;
+    blas_threads_disable(); /* each would need a buffer too */
     pthread_mutex_lock(&reserved.lock);
     if (reserved.count == 0 && tally_memory_process_left() >= BUFFER_BYTES_MAX)
         generate_onednn_kernels();
@@ -81,7 +83,8 @@ tally_status blas_buffers_reserve(size_t threads)
 
     pthread_mutex_unlock(&reserved.lock);
     if (fits) return TALLY_OK;
-    return TALLY_FAIL_BECAUSE(MEMORY, NAMED_LIMIT,
+    return TALLY_FAIL_BECAUSE(
+        MEMORY, NAMED_LIMIT,
         "OpenBLAS's buffers for %zu thread%s take up to %s GB, and ulimit -%c "
         "allows the whole process %s GB; raise the limit%s",
         threads, tally_text_plural(threads),

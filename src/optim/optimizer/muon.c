@@ -27,6 +27,7 @@
 
 #include "base/allocation.h"
 #include "base/scalar.h"
+#include "kernels/gemm/blas_buffers.h"
 #include "kernels/linalg/newton_schulz.h"
 #include "optim/optimizer/rule.h"
 #include "optim/optimizer/signs.h"
@@ -344,6 +345,7 @@ static tally_status open(tally_rule *r)
     workspace *x = r->inner = calloc(1, sizeof *x);
 
     if (!x) return TALLY_FAIL(MEMORY, "no memory for optimizer muon");
+    TALLY_TRY(blas_buffers_reserve(1));
     x->matrices.update = update_matrix;
     x->matrices.spans =
         tally_arena_allocate(&x->memory, layout->count, sizeof *x->matrices.spans);

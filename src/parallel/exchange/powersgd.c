@@ -28,6 +28,7 @@
 #include "parallel/exchange/powersgd.h"
 
 #include "comm/collective/sum.h"
+#include "kernels/gemm/blas_buffers.h"
 #include "kernels/gemm/gemm.h"
 #include "kernels/random/random.h"
 #include "kernels/vector/ranges.h"
@@ -166,6 +167,7 @@ static tally_status open(tally_exchange *x)
 
     x->inner = f;
     if (!f) return TALLY_FAIL(MEMORY, "no memory for exchange powersgd");
+    TALLY_TRY(blas_buffers_reserve(1));
     lay_out(x, f);
     f->p = tally_allocate(f->p_length, sizeof *f->p);
     if (!f->p)

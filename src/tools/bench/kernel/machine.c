@@ -88,7 +88,7 @@ tally_status bench_product_measure(size_t n, double (*clock)(void), double *flop
     if (!v)
         return TALLY_FAIL(MEMORY, "no memory for a matrix multiplication of size %zu",
                           n);
-    TALLY_TRY(blas_buffers_reserve(1));
+    TALLY_TRY(blas_buffers_reserve(tally_gemm_thread_count()));
     for (size_t i = 0; i < 3 * n * n; i++)
         v[i] = 1;
     for (int i = 0; i <= PASSES || tally_monotonic_seconds() < end; i++) {

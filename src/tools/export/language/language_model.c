@@ -9,6 +9,7 @@
 #include "tools/export/language/language_model.h"
 
 #include "kernels/bits/half.h"
+#include "kernels/gemm/blas_buffers.h"
 #include "model/tuning/tuning.h"
 
 #include <math.h>
@@ -75,6 +76,7 @@ tally_status language_model_open(language_model *lm, tally_inference *m)
 {
     *lm = (language_model){.m = m, .net = tally_net_of(&m->logits.net)};
     lm->hf = lm->net->pretrained;
+    if (lm->net->tuning) TALLY_TRY(blas_buffers_reserve(1)); /* to merge an adapter */
     if (!lm->hf) TALLY_TRY(describe(lm));
     return tally_pretrained_classifies(lm->hf) ? TALLY_OK
                                                : export_chat_open(&lm->chat, m);
