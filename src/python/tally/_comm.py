@@ -1,4 +1,7 @@
-"""Communicators: opened at first use, and closed when the interpreter exits."""
+"""Communicators: opened at first use, and closed when the interpreter exits.
+
+If the program ends MPI before, their exchanges are closed at the start of MPI_Finalize.
+"""
 
 from __future__ import annotations
 
@@ -63,6 +66,8 @@ class Comm:
         self._world: World | None = None
         self._checks_exits = isinstance(ranks, str) and self.size > 1
         _open.append(self)
+        if self.size > 1:
+            _watch_mpi4py()
         if self._checks_exits:
             _torchrun.set_variables(self)
         elif isinstance(ranks, str) and ranks == "auto":
@@ -177,17 +182,20 @@ class Comm:
         """Closes the communicator and its exchanges; also called at exit.  Collective."""
         if self.handle is None:
             return
-        if self._world is not None:  # ranks that wait in the world, or in an exchange, see us leave
+        self._close_exchanges()
+        LIBRARY.tally_comm_close(self.handle)
+        self.handle = None
+        _open.remove(self)
+
+    def _close_exchanges(self) -> None:
+        if self._world is not None and self._world.handle is not None:
             sys.stdout.flush()
-            self._world.leave()
+            self._world.leave()  # ranks that wait in the world, or in an exchange, see us leave
             for exchange in list(filter(_has_watchdog, self.exchanges)):
                 exchange.close()
             self._world.close()
         for exchange in list(self.exchanges):
             exchange.close()
-        LIBRARY.tally_comm_close(self.handle)
-        self.handle = None
-        _open.remove(self)
 
 
 def _has_watchdog(exchange: Any) -> bool:
@@ -197,6 +205,7 @@ def _has_watchdog(exchange: Any) -> bool:
 
 _open: list[Comm] = []
 _default: Comm | None = None
+_attribute: int | None = None  # the key of _watch_mpi4py
 _pid = 0  # of the process that opened the communicators
 
 
@@ -254,12 +263,31 @@ def _end_all_ranks(kind: type[BaseException], value: BaseException,
             LIBRARY.tally_abort(comm.handle, getattr(value, "status", 1))
 
 
+def _before_finalize(*_: object) -> None:
+    if os.getpid() == _pid:
+        for comm in reversed(_open):
+            comm._close_exchanges()
+
+
+def _watch_mpi4py() -> None:
+    """MPI_Finalize begins by deleting the attributes of COMM_SELF, this one before the library's."""
+    global _attribute
+    mpi = sys.modules.get("mpi4py.MPI")
+    if mpi is not None and _attribute is None:
+        _attribute = mpi.Comm.Create_keyval(delete_fn=_before_finalize)
+        mpi.COMM_SELF.Set_attr(_attribute, True)
+
+
 @atexit.register
 def _close_all() -> None:
     if os.getpid() != _pid:  # a forked child does not own the ranks
         return
     for comm in reversed(list(_open)):
-        comm.close()
+        try:
+            comm.close()
+        except TallyError as error:
+            if error.status != TallyError.UNSUPPORTED:  # MPI has ended without that attribute
+                raise
 
 
 _before, sys.excepthook = sys.excepthook, _end_all_ranks

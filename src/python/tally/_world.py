@@ -103,5 +103,7 @@ class World:
         try:
             LIBRARY.tally_pg_world_close(handle)
         except TallyError as error:
+            if error.status == TallyError.UNSUPPORTED:  # MPI has ended, so no rank is left waiting
+                raise
             print(f"tally: {error}", file=sys.stderr, flush=True)
             LIBRARY.tally_abort(self._comm, error.status)

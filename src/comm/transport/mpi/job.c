@@ -4,8 +4,9 @@
  *     tally_comm_open    MPI_Init  MPI_Comm_dup        until the program closes it;
  *                        MPI_Finalize at exit
  *
- * If the host program initialised MPI, it also finalises it.  Each of these calls waits
- * for all processes, so each runs under a timeout.  A job that has lost a rank ends at exit. */
+ * If the host program initialised MPI, it also finalises it, and may close its communicators
+ * later or never.  Each of these calls waits for all processes, so each runs under a timeout.
+ * A job that has lost a rank ends at exit. */
 
 #include "base/allocation.h"
 #include "base/system/rank_report.h"
@@ -24,6 +25,7 @@
 #include "comm/transport/mpi/smpi.h"
 #include "kernels/machine/topology.h"
 
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -361,6 +363,37 @@ tally_status mpi_launch(const tally_comm_ops *ops, const void *options, tally_bo
 /* The state that all communicators of a process share. */
 static int open_comms;
 static bool finalizes_at_exit;
+static mpi_state *opened;
+static atomic_bool has_ended;
+
+bool mpi_has_ended(void)
+{
+    return has_ended;
+}
+
+/* Returns when no progress thread is inside MPI any more. */
+static int note_end(MPI_Comm comm, int key, void *value, void *context)
+{
+    (void)comm, (void)key, (void)value, (void)context;
+    has_ended = true;
+    for (const mpi_state *s = opened; s; s = s->next_opened) {
+        tally_progress_enter(&s->outer);
+        tally_progress_leave(&s->outer);
+    }
+    return MPI_SUCCESS;
+}
+
+/* MPI_Finalize begins by deleting the attributes of MPI_COMM_SELF. */
+static tally_status watch_for_end(void)
+{
+    static int key = MPI_KEYVAL_INVALID;
+
+    if (SIMULATED || key != MPI_KEYVAL_INVALID) return TALLY_OK;
+    int code = MPI_Comm_create_keyval(MPI_COMM_NULL_COPY_FN, note_end, &key, NULL);
+
+    if (code == MPI_SUCCESS) code = MPI_Comm_set_attr(MPI_COMM_SELF, key, NULL);
+    return code == MPI_SUCCESS ? TALLY_OK : mpi_failed(code, "setting an attribute");
+}
 
 /* A process that exits with an open communicator has failed.  The others may never
  * reach MPI_Finalize, so it is skipped and the launcher ends them. */
@@ -389,6 +422,7 @@ static tally_status initialise_for_open(const mpi_options *o, const void *from,
         if (atexit(finalize_at_exit))
             return TALLY_FAIL(MEMORY, "no memory to register MPI_Finalize");
     }
+    TALLY_TRY(watch_for_end());
     return o->progress == PROGRESS_THREAD ? check_level(level) : TALLY_OK;
 }
 
@@ -400,18 +434,23 @@ tally_status mpi_open(const tally_comm_ops *ops, const void *options, const void
 
     if (!s) return TALLY_FAIL(MEMORY, "no memory for a comm");
     mpi_state_init(s, ops, options, false);
+    s->may_outlive_mpi = true;
     tally_status status = initialise_for_open(options, from, &owns_mpi);
     if (!status) status = connect_ranks(s, from, owns_mpi);
     if (!status || owns_mpi) open_comms++; /* a failure skips MPI_Finalize at exit */
-    if (status)
+    if (status) {
         free(s);
-    else
-        *c = &s->outer;
-    return status;
+        return status;
+    }
+    s->next_opened = opened;
+    opened = s;
+    *c = &s->outer;
+    return TALLY_OK;
 }
 
 tally_status tally_comm_open_fortran(tally_comm **c, int mpi_comm)
 {
+    TALLY_TRY(mpi_check_running());
     MPI_Comm parent = MPI_Comm_f2c((MPI_Fint)mpi_comm);
 
     return tally_comm_open_mpi(c, &parent);
@@ -421,8 +460,15 @@ void mpi_close(tally_comm *c)
 {
     mpi_state *s = c->inner;
 
-    if (c->opened) tally_progress_close(c);
-    if (c->ragged) {
+    if (c->opened) {
+        mpi_state **at = &opened;
+
+        while (*at != s)
+            at = &(*at)->next_opened;
+        *at = s->next_opened;
+        tally_progress_close(c);
+    }
+    if (c->ragged && !has_ended) {
         if (c->opened && finalizes_at_exit) prepare_exit(c, TALLY_OK);
         abandoned = *s;
     } else {

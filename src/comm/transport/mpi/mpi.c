@@ -14,6 +14,7 @@
 
 #include "comm/transport/mpi/mpi.h"
 
+#include "base/system/clock.h"
 #include "base/system/rank_report.h"
 #include "comm/pieces.h"
 #include "comm/polling.h"
@@ -180,6 +181,8 @@ static tally_status isend(tally_comm *c, int to, int tag, const void *p, size_t 
                           tally_request *r)
 {
     (void)to, (void)tag, (void)n;
+    if (mpi_has_ended()) r->active = false;
+    TALLY_TRY(mpi_check_running());
     memcpy(&r->room[BUFFER], &p, sizeof p);
     return post(c, r);
 }
@@ -227,6 +230,9 @@ static tally_status test(tally_comm *c, tally_request *r, bool *done, tally_note
     MPI_Request request = get(r);
     MPI_Status status;
     int flag = 0;
+
+    *done = false;
+    TALLY_TRY(mpi_check_running());
     int code = MPI_Test(&request, &flag, &status);
 
     *done = flag || code != MPI_SUCCESS;
@@ -298,6 +304,7 @@ static tally_status wait_some(tally_comm *c, tally_request *const *r, size_t n,
     MPI_Status status;
 
     *which = -1;
+    TALLY_TRY(mpi_check_running());
     TALLY_TRY(reserve(c, n));
     MPI_Request *tested = s->tested;
     for (size_t i = 0; i < n; i++)
@@ -339,7 +346,7 @@ static void abandon(tally_comm *c, tally_request *r)
     MPI_Request request = get(r);
     int done = 0;
 
-    if (request == MPI_REQUEST_NULL) return;
+    if (request == MPI_REQUEST_NULL || mpi_has_ended()) return;
     if (r->is_receive) MPI_Cancel(&request);
     const double start = MPI_Wtime();
 
@@ -358,6 +365,7 @@ static void poll(tally_comm *c)
 {
     int flag;
 
+    if (mpi_has_ended()) return;
     MPI_Iprobe(MPI_ANY_SOURCE, MPI_ANY_TAG, comm_of(c), &flag, MPI_STATUS_IGNORE);
 }
 
@@ -372,6 +380,7 @@ static tally_status isum(tally_comm *c, tally_real *v, size_t n, tally_request *
     MPI_Comm comm = comm_of(c);
     int code = MPI_SUCCESS;
 
+    TALLY_TRY(mpi_check_running());
     for (; n > INT_MAX && code == MPI_SUCCESS; n -= INT_MAX, v += INT_MAX)
         code = MPI_Allreduce(MPI_IN_PLACE, v, INT_MAX, type, MPI_SUM, comm);
     if (code == MPI_SUCCESS && o->native == NATIVE_BLOCKING)
@@ -396,10 +405,13 @@ static int host_of(const tally_comm *c, int rank)
 static tally_status split(tally_comm *c, int color, int key, tally_comm **sub)
 {
     const seat *parent = c->inner;
+
+    TALLY_TRY(mpi_check_running());
     seat *s = malloc(sizeof *s);
 
     if (!s) return TALLY_FAIL(MEMORY, "no memory for a comm");
     mpi_state_init(s, c->ops, c->options, parent->hides_failures);
+    s->may_outlive_mpi = parent->may_outlive_mpi;
     int code = MPI_Comm_split(parent->comm, color, key, &s->comm);
     tally_status status = code == MPI_SUCCESS
                               ? mpi_state_open(s)
@@ -417,7 +429,7 @@ static tally_status split(tally_comm *c, int color, int key, tally_comm **sub)
 static double now(tally_comm *c)
 {
     (void)c;
-    return MPI_Wtime();
+    return mpi_has_ended() ? tally_monotonic_seconds() : MPI_Wtime();
 }
 
 static void spend(tally_comm *c, double seconds)
@@ -435,6 +447,7 @@ static void abort_all(tally_comm *c, int code)
 {
     if (code == TALLY_NETWORK && tally_launcher_survives(getenv))
         tally_rank_report(RANK_EXCLUDED, code);
+    if (mpi_has_ended()) _Exit(code);
     MPI_Abort(comm_of(c), code);
 }
 

@@ -32,7 +32,19 @@ typedef struct mpi_state {
     double waited;        /* seconds in waits since a message was posted or completed */
     bool has_failed_peer; /* an abandoned request did not end */
     bool hides_failures;  /* a message to or from a dead process stays pending */
+    /* It may be closed after the program has called MPI_Finalize, and so must not have MPI's windows. */
+    bool may_outlive_mpi;
+    struct mpi_state *next_opened; /* in the list of job.c */
 } mpi_state;
+
+/* Whether MPI_Finalize has begun since a program opened a communicator.  No call of MPI is allowed then. */
+bool mpi_has_ended(void);
+
+static inline tally_status mpi_check_running(void)
+{
+    if (!mpi_has_ended()) return TALLY_OK;
+    return TALLY_FAIL(UNSUPPORTED, "cannot communicate after MPI_Finalize");
+}
 
 static inline tally_status mpi_failed(int code, const char *what)
 {

@@ -55,6 +55,7 @@ void mpi_state_close(mpi_state *s)
     mpi_windows_free(s);
     free(s->tested);
     free(s->hosts);
+    if (mpi_has_ended()) return;
     if (s->node != MPI_COMM_NULL) MPI_Comm_free(&s->node);
     if (s->comm != MPI_COMM_NULL) MPI_Comm_free(&s->comm);
 }

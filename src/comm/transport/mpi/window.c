@@ -3,7 +3,8 @@
  * It is an MPI shared window.  Some configurations have none, such as Open MPI with
  * osc=ucx; the ranks then map a file in the folder for shared memory themselves.  So they do
  * for large windows, which must be aligned to get huge pages, and in a job that survives ranks:
- * there Open MPI 5 warns of any window, and no parameter turns that off. */
+ * there Open MPI 5 warns of any window, and no parameter turns that off.  A program's
+ * communicator maps files too, since MPI_Finalize would unmap a window that is still in use. */
 
 #include "base/cause.h"
 #include "base/scalar.h"
@@ -52,7 +53,7 @@ static void free_window(mpi_window **at)
     *at = window->next;
     if (window->mapped)
         munmap(window->outer.base, file_bytes(window));
-    else
+    else if (!mpi_has_ended())
         MPI_Win_free(&window->window);
     free(window);
 }
@@ -180,7 +181,8 @@ static tally_status open_window(tally_comm *c, mpi_window *w)
     mpi_state *s = c->inner;
     size_t bytes = w->outer.bytes;
     char path[TALLY_SHARED_MOST];
-    const bool prefers_file = is_large(w) || tally_launcher_survives(getenv);
+    const bool prefers_file =
+        is_large(w) || s->may_outlive_mpi || tally_launcher_survives(getenv);
     bool fits = true;
     int error = 0;
     int code = free_unused(s);
@@ -200,7 +202,8 @@ static tally_status open_window(tally_comm *c, mpi_window *w)
     if (fits)
         return TALLY_FAIL(MEMORY, "cannot map %zu bytes of shared memory in %s: %s",
                           bytes, path, strerror(error));
-    return TALLY_FAIL_BECAUSE(MEMORY, NAMED_LIMIT,
+    return TALLY_FAIL_BECAUSE(
+        MEMORY, NAMED_LIMIT,
         "%s has no room for %zu bytes of shared memory: enlarge it (mount "
         "-o remount,size=2g %s; for a container, --shm-size=2g)",
         path, bytes, path);
@@ -209,6 +212,8 @@ static tally_status open_window(tally_comm *c, mpi_window *w)
 tally_status mpi_share(tally_comm *c, size_t bytes, tally_window **w)
 {
     mpi_state *s = c->inner;
+
+    TALLY_TRY(mpi_check_running());
     mpi_window *made = calloc(1, sizeof *made);
 
     if (!made) return TALLY_FAIL(MEMORY, "no memory for a window");
