@@ -110,9 +110,8 @@ static tally_status write_file(const job *j, tally_inference *model)
     return TALLY_OK;
 }
 
-static tally_status run_locally(const void *context)
+static tally_status run_locally(const job *j)
 {
-    const job *j = context;
     tally_inference *model;
 
     TALLY_TRY(tally_inference_open_from(
@@ -127,8 +126,9 @@ static tally_status run_export(cli_failure *failure, int count, char *const *arg
     job j = {0};
 
     tally_status parsed = parse_arguments(&j, count, arguments);
-    if (j.help) return TALLY_OK;
-    return cli_launch_on_first_rank(failure, parsed, run_locally, &j);
+    (void)failure;
+    if (j.help || !cli_is_first_rank()) return TALLY_OK;
+    return parsed ? parsed : run_locally(&j);
 }
 
 const cli_command cli_export = {

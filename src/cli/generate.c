@@ -319,12 +319,13 @@ static tally_status write_text(const job *j, tally_inference *model)
 static size_t threads_for(const settings *s, const tally_inference *model)
 {
     if (s->threads) return (size_t)s->threads;
-    return model->info.parameters < 20000000 ? 1 : tally_min(tally_topology_threads(1), blas_buffers_max_threads());
+    return model->info.parameters < 20000000
+               ? 1
+               : tally_min(tally_topology_threads(1), blas_buffers_max_threads());
 }
 
-static tally_status run_locally(const void *context)
+static tally_status run_locally(const job *j)
 {
-    const job *j = context;
     const tally_inference_origin origin = {j->run, .adapter = j->settings->adapter,
                                            .base = j->settings->model,
                                            .quantize = j->settings->quantize};
@@ -352,11 +353,11 @@ static tally_status run_generate(cli_failure *failure, int count,
     tally_status parsed = tally_options_open(command, &about, NULL, &opened);
     j.settings = opened;
     if (!parsed) parsed = parse_arguments(&j, count, arguments);
-    if (j.help) {
+    (void)failure;
+    if (j.help)
         print_help();
-    } else {
-        status = cli_launch_on_first_rank(failure, parsed, run_locally, &j);
-    }
+    else if (cli_is_first_rank())
+        status = parsed ? parsed : run_locally(&j);
     tally_options_close(&about, opened);
     return status;
 }

@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "cli/blas_pool.h"
 #include "cli/launch/words.h"
+#include "comm/transport/mpi/rank_child.h"
 #include "kernels/machine/affinity.h"
 #include "parallel/plugin/plugins.h"
 #include "tools/console/command.h"
@@ -114,6 +115,25 @@ static void fill_standard_streams(void)
             return; /* there is no /dev/null */
 }
 
+static bool asks_for_mpi(int count, char *const *words)
+{
+    for (int i = 1; i < count; i++)
+        if (word_matches(words[i], "--comm=mpi*") ||
+            (strcmp(words[i - 1], "--comm") == 0 && word_matches(words[i], "mpi*")))
+            return true;
+    return false;
+}
+
+/* All ranks of a script train together, but often only one of them uses the model. */
+static bool runs_without_ranks(int count, char *const *words)
+{
+    if (count < 2 || asks_for_mpi(count, words)) return false;
+    return rank_child_is_taken() ||
+           (word_matches(words[1],
+                         "eval predict export generate report probe hvp play") &&
+            rank_child_is_indirect());
+}
+
 static void end_for_lost_data(tally_status status)
 {
     if (tally_rank_reports_exit()) tally_rank_report(RANK_EXITED, (int)status);
@@ -142,6 +162,7 @@ int main(int count, char **words)
     tally_affinity_restore();
     /* These two may start mpirun or be its remote shell, and are no ranks. */
     if (count < 2 || !word_matches(words[1], "launch cluster")) {
+        if (runs_without_ranks(count, words)) rank_child_detach();
         tally_rank_report_start();
         signal(SIGUSR2, SIG_IGN);        /* a status request ends no command */
         child_mask_sigterm(SIG_UNBLOCK); /* Hydra passes its own mask on */

@@ -96,25 +96,10 @@ tally_status cli_meet(tally_comm *c, tally_status asked)
     return status;
 }
 
-typedef struct first_rank_job {
-    cli_failure *failure;
-    tally_status parsed;
-    tally_status (*work)(const void *job);
-    const void *job;
-} first_rank_job;
-
-static tally_status on_rank(tally_comm *c, void *context)
+bool cli_is_first_rank(void)
 {
-    const first_rank_job *j = context;
-    tally_status status = cli_meet(c, j->parsed);
+    uint64_t rank = 0;
 
-    if (!status) status = tally_agree(c, c->rank == 0 ? j->work(j->job) : TALLY_OK);
-    return cli_failure_on_rank(j->failure, c, status);
-}
-
-tally_status cli_launch_on_first_rank(cli_failure *f, tally_status parsed,
-                                      tally_status (*work)(const void *job),
-                                      const void *job)
-{
-    return tally_launch("auto", on_rank, &(first_rank_job){f, parsed, work, job});
+    return !tally_launcher_present(getenv) || !tally_launcher_rank(getenv, &rank) ||
+           rank == 0;
 }

@@ -24,10 +24,7 @@ tally_status cli_failure_on_rank(cli_failure *f, tally_comm *c, tally_status sta
  * Collective. */
 tally_status cli_meet(tally_comm *c, tally_status asked);
 
-/* Launches the ranks of a command that needs only one.  They agree on `parsed`, the status
- * of reading the arguments; rank 0 then calls work(job), and all return its status. */
-tally_status cli_launch_on_first_rank(cli_failure *f, tally_status parsed,
-                                      tally_status (*work)(const void *job),
-                                      const void *job);
+/* Whether this process does the work of a command that needs only one, and so starts no MPI. */
+bool cli_is_first_rank(void);
 
 #endif

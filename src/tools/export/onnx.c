@@ -16,6 +16,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 enum { IR_VERSION = 6, OPSET = 11 };
 
@@ -325,7 +326,7 @@ static tally_status write_pieces(const onnx_graph *g, const tally_strbuf *head,
                           "%s would be %.1f GiB, but ONNX files are limited to 2 GiB; "
                           "export the model as .safetensors",
                           path, (double)inner * 0x1p-30);
-    TALLY_TRY(tally_path(fresh, "%s.new", path));
+    TALLY_TRY(tally_path(fresh, "%s.partial-%ld", path, (long)getpid()));
     return tally_file_replace_pieces(path, fresh, pieces, 4);
 }
 

@@ -10,6 +10,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 static tally_array as_in_checkpoint(const tally_torch_tensor *t)
 {
@@ -49,12 +50,14 @@ static tally_status write_file(const tally_inference *m,
                                  metadata->schema ? "schema" : NULL,
                                  metadata->schema,
                                  NULL};
+    char fresh[TALLY_PATH_MOST];
     TALLY_SCOPED void *bytes = NULL;
     size_t n = 0;
 
     snprintf(step, sizeof step, "%" PRIu64, m->weights.step);
     TALLY_TRY(tally_safetensors_pack(arrays, count, pairs, &bytes, &n));
-    return tally_file_replace(path, bytes, n);
+    TALLY_TRY(tally_path(fresh, "%s.partial-%ld", path, (long)getpid()));
+    return tally_file_replace_pieces(path, fresh, &(tally_file_piece){bytes, n}, 1);
 }
 
 tally_status export_safetensors(const tally_inference *m,

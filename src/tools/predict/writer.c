@@ -403,7 +403,7 @@ tally_status predict_writer_create(predict_writer *w)
     if (stat(w->path, &facts) == 0 && !S_ISREG(facts.st_mode))
         return TALLY_FAIL(
             FILE, "cannot write predictions to %s: it is not a regular file", w->path);
-    TALLY_TRY(tally_path(w->temporary, "%s.new", w->path));
+    TALLY_TRY(tally_path(w->temporary, "%s.partial-%ld", w->path, (long)getpid()));
     TALLY_TRY(tally_file_create(&w->file, w->temporary));
     return write_header(w);
 }

@@ -61,5 +61,5 @@ expect 0 "predicting on 2 of 3 ranks" $MPIEXEC -n 2 "$TALLY" predict "$work/run"
 
 echo "oops,a,1" >>parts/town=1x/part-0.csv
 expect 4 "town=1x/part-0.csv: line 3002" ranks 2 predict run parts -o answers.csv
-[[ ! -e answers.csv && ! -e answers.csv.new ]] || fail "a failure has left an output"
+! compgen -G 'answers.csv*' >/dev/null || fail "a failure has left an output"
 finish

@@ -20,6 +20,7 @@
 #include "comm/transport/mpi/library.h"
 #include "comm/transport/mpi/mpi.h"
 #include "comm/transport/mpi/network.h"
+#include "comm/transport/mpi/rank_child.h"
 #include "comm/transport/mpi/settings.h"
 #include "comm/transport/mpi/slice.h"
 #include "comm/transport/mpi/smpi.h"
@@ -140,6 +141,7 @@ static tally_status initialise(double seconds, bool *owns_mpi, int *level)
         if (*owns_mpi) code = return_errors();
         if (*owns_mpi) tally_slice_shorten();
     }
+    rank_child_mark_taken();
     return code == MPI_SUCCESS ? TALLY_OK : mpi_failed(code, "initializing MPI");
 }
 

@@ -72,6 +72,18 @@ static const struct {
 
 enum { LAUNCHERS = sizeof launchers / sizeof *launchers };
 
+const char *tally_launcher_variable(size_t i)
+{
+    static const char *const others[] = {"SLURM_PROCID", "SLURM_STEP_ID",
+                                         "PMIX_NAMESPACE"};
+
+    for (int k = 0; k < LAUNCHERS; k++) {
+        if (launchers[k].count && i-- == 0) return launchers[k].count;
+        if (launchers[k].rank && i-- == 0) return launchers[k].rank;
+    }
+    return i < sizeof others / sizeof *others ? others[i] : NULL;
+}
+
 /* In Slurm's shell the PMI variables are the shell's own, unless an mpirun has set them. */
 static const char *find(tally_variables get, const char *name)
 {

@@ -29,6 +29,9 @@ typedef enum tally_launcher {
 /* Which one started this process, so that its flags can be named. */
 tally_launcher tally_launcher_kind(tally_variables get);
 
+/* The i-th of the variables by which launchers identify a rank; NULL after the last. */
+const char *tally_launcher_variable(size_t i);
+
 /* Whether it says that the job survives the death of a rank. */
 bool tally_launcher_survives(tally_variables get);
 
