@@ -22,7 +22,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { DEPTH_MAX = 16 };
+enum { DEPTH_MAX = 16, FILES_MAX = 1000000 };
 
 static const char shards[] =
     ".jsonl .ndjson .json .parquet .pq .arrow .feather .csv .tsv",
@@ -143,6 +143,14 @@ static bool may_be_empty(const char *folder, const char *name)
            tally_file_exists(marker);
 }
 
+static tally_status check_count(size_t files, const char *data, size_t length)
+{
+    if (files <= FILES_MAX) return TALLY_OK;
+    return TALLY_FAIL(
+        FORMAT, "%.*s exceeds the limit of %d data files; merge them into larger ones",
+        (int)length, data, FILES_MAX);
+}
+
 static tally_status list_folder(tally_listing *l, const char *folder, size_t root,
                                 int depth);
 
@@ -172,6 +180,8 @@ static tally_status list_entry(tally_listing *l, const char *folder, const char 
                    : tally_file_list_add(&l->others, path);
     if (error) return TALLY_FAIL(FILE, "cannot open %s: %s", path, strerror(error));
     if (to == &l->shards && is_hidden(path + root)) to = &l->hidden;
+    TALLY_TRY(check_count(l->shards.count + l->texts.count + l->hidden.count + 1, path,
+                          root));
     if (!is_empty(path, facts.st_size)) return tally_file_list_add(to, path);
     if (may_be_empty(folder, name)) return TALLY_OK;
     return tally_file_list_add(to == &l->shards ? &l->empty : &l->others, path);
@@ -277,6 +287,7 @@ tally_status tally_file_list_match(tally_file_list *l, const char *pattern)
 
     if (glob(pattern, GLOB_NOSORT, NULL, &matches) == GLOB_NOSPACE)
         status = TALLY_FAIL(MEMORY, "no memory to list %s", pattern);
+    if (!status) status = check_count(matches.gl_pathc, pattern, strlen(pattern));
     l->are_documents = true;
     for (size_t i = 0; !status && i < matches.gl_pathc; i++) {
         if (is_bookkeeping(matches.gl_pathv[i], pattern)) continue;

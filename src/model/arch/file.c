@@ -20,7 +20,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { BYTES_MOST = 1 << 20, DEPTH_MOST = 16 };
+enum { BYTES_MOST = 1 << 20, DEPTH_MOST = 16, LINES_MAX = 8192 };
 
 typedef struct file {
     char *path, *lines; /* path takes precedence */
@@ -132,7 +132,9 @@ static tally_status read_lines(const file *o, tally_lines *lines, const char **n
         TALLY_TRY(split(o->lines, &bytes, &n));
     tally_status status = tally_lines_read(lines, *name, (const uint8_t *)bytes, n);
     free(bytes);
-    return status;
+    if (status || lines->count <= LINES_MAX) return status;
+    return TALLY_FAIL(FORMAT, "%s has %zu layers, which exceeds the limit of %d", *name,
+                      lines->count, LINES_MAX);
 }
 
 static tally_status build(const void *chosen, tally_net *net, size_t features,

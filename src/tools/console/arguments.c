@@ -29,10 +29,13 @@
 #include <string.h>
 #include <strings.h>
 
+enum { FILE_BYTES_MAX = 1 << 20, FILE_SETTINGS_MAX = 1000 };
+
 typedef struct reader {
     tally_stream file; /* as people save it: UTF-16 and any line end too */
     const char *path;
     int line;           /* the one read last, from 1 */
+    int settings;       /* so far */
     char section[64];   /* of the last [NAME] line */
     char derived[1024]; /* the rest of such a comment in the last line, or "" */
     tally_run *run;
@@ -74,6 +77,9 @@ static tally_status set_pair(reader *r, const char *name, const char *text)
     char where[512];
 
     snprintf(where, sizeof where, "%s:%d", r->path, r->line);
+    if (++r->settings > FILE_SETTINGS_MAX)
+        return TALLY_FAIL(FORMAT, "%s exceeds the limit of %d settings for a run file",
+                          r->path, FILE_SETTINGS_MAX);
     if (r->section[0])
         return TALLY_FAIL(
             OPTION,
@@ -118,21 +124,18 @@ static tally_status read_line(reader *r, char *line)
 /* The bytes of a file or pipe, owned by the caller. */
 static tally_status read_bytes(const char *path, char **bytes, size_t *n)
 {
-    size_t room = 1 << 16;
     FILE *file = fopen(path, "r");
 
-    if (!file) return TALLY_FAIL(FILE, "cannot open %s: %s", path, strerror(errno));
-    *bytes = malloc(room);
-    while (*bytes && (*n += fread(*bytes + *n, 1, room - *n, file)) == room) {
-        char *grown = realloc(*bytes, room *= 2);
-
-        if (!grown) free(*bytes);
-        *bytes = grown;
-    }
+    if (!file) return TALLY_FAIL_ERRNO(errno, "cannot open %s", path);
+    *bytes = malloc(FILE_BYTES_MAX + 1);
+    if (*bytes) *n = fread(*bytes, 1, FILE_BYTES_MAX + 1, file);
     bool failed = ferror(file);
     int why = errno;
     fclose(file);
-    if (failed) return TALLY_FAIL(FILE, "cannot read %s: %s", path, strerror(why));
+    if (failed) return TALLY_FAIL_ERRNO(why, "cannot read %s", path);
+    if (*n > FILE_BYTES_MAX)
+        return TALLY_FAIL(FORMAT, "%s exceeds the limit of %d MiB for a run file", path,
+                          FILE_BYTES_MAX >> 20);
     return *bytes ? TALLY_OK : TALLY_FAIL(MEMORY, "%s: no memory to read it", path);
 }
 
@@ -260,8 +263,8 @@ static tally_status unknown(const cli_grammar *g, const char *name, const char *
     char near[64], owners[192] = "";
 
     if (advice)
-        return TALLY_FAIL_BECAUSE(OPTION, USAGE, "%s has no option --%s; %s", g->command, name,
-                          advice);
+        return TALLY_FAIL_BECAUSE(OPTION, USAGE, "%s has no option --%s; %s",
+                                  g->command, name, advice);
     for (const cli_flag *f = g->flags; f->name; f++)
         tally_text_nearer(name, f->name, &nearest);
     if (synonym)
@@ -269,12 +272,14 @@ static tally_status unknown(const cli_grammar *g, const char *name, const char *
     else
         find_owners(g->command, name, owners, sizeof owners);
     if (!nearest)
-        return TALLY_FAIL_BECAUSE(OPTION, USAGE, "%s has no option --%s%s", g->command, name, owners);
+        return TALLY_FAIL_BECAUSE(OPTION, USAGE, "%s has no option --%s%s", g->command,
+                                  name, owners);
     snprintf(near, sizeof near, "%s", nearest);
     for (char *p = near; *p; p++)
         if (*p == '_') *p = '-';
-    return TALLY_FAIL_BECAUSE(OPTION, USAGE, "%s has no option --%s%s; did you mean --%s?", g->command,
-                      name, owners, near);
+    return TALLY_FAIL_BECAUSE(OPTION, USAGE,
+                              "%s has no option --%s%s; did you mean --%s?", g->command,
+                              name, owners, near);
 }
 
 /* The value of --name: what follows '=', else the next word. */
@@ -368,7 +373,8 @@ static tally_status read_option(const cli_grammar *g, int count, char *const *wo
     if (flag) return read_flag(flag, name, false, count, words, at);
     if (!tally_config_knows(name, &nearest)) return unknown(g, name, nearest);
     if (g->takes && !g->takes(tally_config_field(name, field)))
-        return TALLY_FAIL_BECAUSE(OPTION, USAGE, "%s does not use --%s", g->command, name);
+        return TALLY_FAIL_BECAUSE(OPTION, USAGE, "%s does not use --%s", g->command,
+                                  name);
     const char *value = option_value(name, strchr(word, '='), count, words, at);
 
     return value ? set(run, name, value)
@@ -379,8 +385,8 @@ static tally_status unknown_short(const cli_grammar *g, const char *word)
 {
     const char *advice = tally_alias_advice(TALLY_ALIAS_FLAG, NULL, word + 1);
 
-    return TALLY_FAIL_BECAUSE(OPTION, USAGE, "%s does not know %s; %s", g->command, word,
-                      advice ? advice : "its flags begin with --");
+    return TALLY_FAIL_BECAUSE(OPTION, USAGE, "%s does not know %s; %s", g->command,
+                              word, advice ? advice : "its flags begin with --");
 }
 
 /* An argument that is neither a valid run file nor named like one is probably data. */
@@ -456,11 +462,12 @@ tally_status cli_arguments_read(const cli_grammar *grammar, int count,
         } else if (words[i][0] == '-') {
             return unknown_short(grammar, words[i]);
         } else if (!grammar->file) {
-            return TALLY_FAIL_BECAUSE(OPTION, USAGE, "%s takes only flags, not %s", grammar->command,
-                              words[i]);
+            return TALLY_FAIL_BECAUSE(OPTION, USAGE, "%s takes only flags, not %s",
+                                      grammar->command, words[i]);
         } else if (file) {
-            return TALLY_FAIL_BECAUSE(OPTION, USAGE, "%s takes one run file; %s is a second",
-                              grammar->command, words[i]);
+            return TALLY_FAIL_BECAUSE(OPTION, USAGE,
+                                      "%s takes one run file; %s is a second",
+                                      grammar->command, words[i]);
         } else {
             TALLY_TRY(read_file_argument(words[i], grammar->contents, run));
             file = words[i];

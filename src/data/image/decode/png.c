@@ -95,6 +95,8 @@ static tally_status decode(reader *r)
     const int orientation = orientation_of(r->bytes, r->left);
 
     png_set_read_fn(png, r, read_bytes);
+    png_set_user_limits(png, PNG_UINT_31_MAX,
+                        PNG_UINT_31_MAX); /* ours are checked below */
     png_read_info(png, r->info);
     size_t height = png_get_image_height(png, r->info),
            width = png_get_image_width(png, r->info);

@@ -36,14 +36,12 @@ size_t tally_image_bytes(const tally_image_format *format)
 tally_status tally_image_check_size(size_t height, size_t width)
 {
     if (height > side_most || width > side_most)
-        return TALLY_FAIL(FORMAT,
-                          "the image has %zu x %zu pixels, expected sides up to %zu",
-                          width, height, side_most);
+        return TALLY_FAIL(FORMAT, "%zu x %zu pixels, expected sides up to %zu", width,
+                          height, side_most);
     if (height && width && (double)height * (double)width <= pixels_most)
         return TALLY_OK;
-    return TALLY_FAIL(FORMAT,
-                      "the image has %zu x %zu pixels, expected 1 to %.0f million",
-                      width, height, pixels_most / 1e6);
+    return TALLY_FAIL(FORMAT, "%zu x %zu pixels, expected 1 to %.0f million", width,
+                      height, pixels_most / 1e6);
 }
 
 void tally_blend_on_white(uint8_t *row, size_t width)
