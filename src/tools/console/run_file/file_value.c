@@ -1,6 +1,6 @@
 /* file_value.c — a value as a line of a run file has it.
  *
- *     runs/a  # a comment        "try #2"        'it''s'        ~/runs/a */
+ *     runs/a  # a comment        "try #2"        'it''s'        ~/runs/a        $'two\nlines' */
 
 #include "tools/console/run_file/file_value.h"
 
@@ -23,15 +23,38 @@ static size_t plain_length(const char *text)
     return n;
 }
 
+/* end: where the closing quote should be. */
+static tally_status check_end(const char *text, const char *end,
+                              const tally_strbuf *value)
+{
+    if (*end && plain_length(end) == 1) return tally_strbuf_status(value);
+    return TALLY_FAIL(OPTION, "%.200s starts with a quote, but does not end with it",
+                      text);
+}
+
 static tally_status parse_quoted(const char *text, tally_strbuf *value)
 {
     const char *p = text + 1;
 
     for (; *p && (*p != *text || p[1] == *text); p += 1 + (*p == *text))
         tally_strbuf_add(value, p, 1);
-    if (*p && plain_length(p) == 1) return tally_strbuf_status(value);
-    return TALLY_FAIL(OPTION, "%.200s starts with a quote, but does not end with it",
-                      text);
+    return check_end(text, p, value);
+}
+
+/* The characters that $'...' writes after a backslash, and how. */
+static const char escaped[] = "\n\r\\'", escapes[] = "nr\\'";
+
+static tally_status parse_escaped(const char *text, tally_strbuf *value)
+{
+    const char *p = text + 2;
+
+    for (; *p && *p != '\''; p++) {
+        const char *escape = *p == '\\' && p[1] ? strchr(escapes, p[1]) : NULL;
+
+        tally_strbuf_add(value, escape ? &escaped[escape - escapes] : p, 1);
+        p += escape != NULL;
+    }
+    return check_end(text, p, value);
 }
 
 /* Replaces ~ or ~user at the start of a value. */
@@ -63,6 +86,7 @@ tally_status tally_file_value_parse(const char *text, tally_strbuf *value)
     TALLY_SCOPED_STRBUF plain = {0};
 
     if (*start == '\'') return parse_quoted(start, value);
+    if (strncmp(start, "$'", 2) == 0) return parse_escaped(start, value);
     if (*start == '"')
         TALLY_TRY(parse_quoted(start, &plain));
     else if (*start != ';' || start == text)
@@ -76,8 +100,23 @@ tally_status tally_file_value_parse(const char *text, tally_strbuf *value)
     return expand_home(tally_strbuf_text(&plain), value);
 }
 
+static const char *print_escaped(const char *value, tally_strbuf *text)
+{
+    tally_strbuf_add_text(text, "$'");
+    for (const char *p = value; *p; p++) {
+        const char *special = strchr(escaped, *p);
+
+        if (special) tally_strbuf_add_text(text, "\\");
+        tally_strbuf_add(text, special ? &escapes[special - escaped] : p, 1);
+    }
+    tally_strbuf_add_text(text, "'");
+    return tally_strbuf_text(text).at;
+}
+
 const char *tally_file_value_print(const char *value, tally_strbuf *text)
 {
+    if (strpbrk(value, "\n\r") || strncmp(value, "$'", 2) == 0)
+        return print_escaped(value, text);
     const bool quoted =
         strspn(value, "\"'~; \t") || value[plain_length(value)] || has_variable(value);
 
