@@ -20,7 +20,11 @@
  * on who shares a node; `shm` adds in rank order, and `ordered` is the exchange that does
  * so everywhere. */
 
+#include "parallel/exchange/allreduce.h"
+
 #include "base/declaration.h"
+#include "base/family.h"
+#include "base/option.h"
 #include "comm/collective/choice.h"
 #include "comm/collective/in_place.h"
 #include "comm/collective/sum.h"
@@ -49,6 +53,17 @@ static const tally_option options[] = {
 static tally_sum_choice choice_of(const tally_exchange *x)
 {
     return tally_all_reduce_methods[((const allreduce *)x->options)->algorithm].choice;
+}
+
+tally_status allreduce_choice_of_spec(const char *spec, tally_sum_choice *choice)
+{
+    const tally_about *about;
+    void *chosen;
+
+    TALLY_TRY(tally_family_open(&tally_exchange_family, spec, &about, &chosen));
+    *choice = choice_of(&(tally_exchange){.options = chosen});
+    tally_options_close(about, chosen);
+    return TALLY_OK;
 }
 
 /* What is summed where it lies, or span by span. */

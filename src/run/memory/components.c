@@ -196,10 +196,17 @@ static tally_status open_rest(trial *t, const trial_terms *terms)
     t->exchange = (tally_exchange){.codec = o->codec, .aggregate = o->aggregate};
     if (o->zero) return TALLY_OK;
     if (tally_trainer_spec_has(o->trainer, TALLY_EXCHANGES)) {
+        /* An all-reduce's scratch memory is not linear in the weights, so plan.c adds it.  With
+         * the default algorithm, it has none here. */
+        const char *spec =
+            tally_spec_provides(&tally_exchange_family, o->exchange,
+                                "in_place_reduction")
+                ? tally_spec_member(&tally_exchange_family, o->exchange)->name
+                : o->exchange;
+
         TALLY_TRY(open_mix(t, terms->clients));
-        TALLY_TRY(tally_exchange_open(&t->exchange, o->exchange, &t->mixing,
-                                      &t->f.layout, terms->buckets, terms->bucket_count,
-                                      o->seed));
+        TALLY_TRY(tally_exchange_open(&t->exchange, spec, &t->mixing, &t->f.layout,
+                                      terms->buckets, terms->bucket_count, o->seed));
     }
     return tally_learner_prepare(&t->learner, t->exchange.ops &&
                                                   t->exchange.ops->form == TALLY_BITS);

@@ -54,6 +54,21 @@ bool butterfly_admits_sum(const tally_network *net, size_t sums, size_t bytes)
                 (double)workspace_budget(net));
 }
 
+/* A workspace holds what arrives for its sum, within the budget. */
+double butterfly_workspace_bytes(const tally_network *net, butterfly_family family,
+                                 const tally_span *buckets, size_t count)
+{
+    const double copies = family == BUTTERFLY_ONE_HOP ? net->ranks - 1 : 1;
+    double bytes = 0;
+
+    for (size_t k = 0; k < count; k++)
+        if (k == 0 ||
+            butterfly_admits_sum(net, k, buckets[k].first * sizeof(tally_real)))
+            bytes += fmin(copies * (double)(buckets[k].count * sizeof(tally_real)),
+                          (double)workspace_budget(net));
+    return bytes;
+}
+
 /* ---- the time of a shape ---- */
 
 /* Ranks of the last group. */

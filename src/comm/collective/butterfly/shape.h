@@ -72,6 +72,10 @@ butterfly_shape butterfly_choose(const tally_network *net, butterfly_family fami
 butterfly_shape butterfly_choose_for(const tally_comm *c, butterfly_family family,
                                      size_t bytes, size_t buckets);
 
+/* The workspace of a rank that sums these buckets, in bytes. */
+double butterfly_workspace_bytes(const tally_network *net, butterfly_family family,
+                                 const tally_span *buckets, size_t count);
+
 /* Whether a further sum should run beside so many others, which have `bytes` in all. */
 bool butterfly_admits_sum(const tally_network *net, size_t sums, size_t bytes);
 
