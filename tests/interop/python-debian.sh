@@ -10,6 +10,10 @@ use_package
 
 program 2 wrappers || fail "wrappers: $(tail -n 20 "$work/out")"
 program 2 arrays mpi4py || fail "arrays with mpi4py: $(tail -n 20 "$work/out")"
+for order in adopted mpi4py-first tally-first; do
+    { program 2 finalize $order "$work/$order" && [ "$(cat "$work/out")" = ended ]; } ||
+        fail "MPI.Finalize, $order: $(tail -n 20 "$work/out")"
+done
 if is_full; then
     program 2 arrays || fail "arrays: $(tail -n 20 "$work/out")"
     program 2 models || fail "models: $(tail -n 20 "$work/out")"

@@ -4,6 +4,7 @@
 #include "comm/monitor/stall_detector.h"
 
 #include "tally/comm.h"
+#include "tally/process_group.h"
 
 #include "support/expect.h"
 
@@ -238,6 +239,8 @@ static void warn(void *context, const char *sentence)
 {
     (void)context;
     sim.warnings++;
+    cr_assert(eq(int, tally_stall_status(),
+                 strstr(sentence, "not the same") ? TALLY_MISMATCH : TALLY_NETWORK));
     log_text("warning: ", sentence, "\n");
 }
 

@@ -117,6 +117,29 @@ done
 expect 5 "ulimit -v" bash -c 'ulimit -v 235000 && OPENBLAS_NUM_THREADS=1 exec timeout 60 "$@"' - \
     "$TALLY" bench exchange --sizes 64KiB --repeats 1
 
+seq 3000 >text.txt
+"$TALLY" train --data text.txt --model transformer:layers=1,heads=2,width=16,block=32 --steps 1 --quiet -o text 2>err
+"$TALLY" train --data digits --model mlp:hidden=8 --steps 1 --quiet -o small 2>err
+for command in "predict small --data digits" "generate text --prompt 1234567890123456 --threads 2"; do
+    codes=
+    for mib in 200 260 320 380 440 1000; do
+        # shellcheck disable=SC2086
+        (ulimit -c 0 -t 5 -v $((mib * 1024)) && exec "$TALLY" $command) >out 2>err
+        codes+="$? "
+    done
+    [[ $codes =~ ^(5\ )+(0\ )+$ ]] || fail "$command under ulimit -v: codes $codes"
+done
+
+# The butterfly's workspace has a limit, and so is no second copy of the gradient.
+planned() {
+    "$TALLY" train --data digits --model mlp:hidden=6144x6144 --hosts 2 --link 10gbit,25us --threads 1 --dry-run "$@" 2>&1 |
+        awk '/^every rank/ && $NF == "MB" { print $(NF - 1) }'
+}
+for algorithm in butterfly one_hop; do
+    within 40 "$(planned --exchange.algorithm $algorithm)" "$(planned --exchange.algorithm ring)" ||
+        fail "the memory plan of $algorithm"
+done
+
 # ---- micro-batches ----
 
 head -c 60000 /dev/zero | tr '\0' '\1' >tokens.bin
