@@ -81,14 +81,15 @@ def save(model: Model, path: Path) -> None:
     if path.is_dir():
         raise FileExistsError(f"{path} is a folder; save replaces only a file")
     with tempfile.TemporaryDirectory(prefix=".tally-", dir=path.parent) as folder:
+        link = Path(folder, "model.safetensors")
         if path.exists():  # the export follows the link to check its output, and then replaces only the link
-            Path(folder, "model.safetensors").symlink_to(path.absolute())
+            link.symlink_to(path.absolute())
         try:
             copy = write(model, Path(folder))
         except TallyError as error:
-            if error.status != _FILE_ERROR or not Path(folder, "model.safetensors").is_symlink():
+            if error.status != _FILE_ERROR or not link.is_symlink():
                 raise
-            raise FileExistsError(str(error).replace(f"{folder}/model.safetensors", str(path))) from None
+            raise FileExistsError(str(error).replace(str(link), str(path))) from None
         os.replace(copy, path)
     for suffixes, advice in _OTHER_FORMATS.items():
         if path.suffix.lower() in suffixes:

@@ -107,7 +107,8 @@ class Model:
     categories                  for each of them its categories; empty for a numeric column
     parameters, step            the number of weights, and the step at which they were saved
     path                        where it was loaded from
-    metrics                     from `tally.train`, the result of `tally train --json`; otherwise empty
+    metrics                     from `tally.train`, the result of `tally train --json` without absolute paths;
+                                otherwise empty
     history                     the learning curves of its run
     """
 
@@ -302,10 +303,7 @@ class Model:
 
     def __reduce__(self) -> Any:
         history = {name: np.asarray(curve).tolist() for name, curve in self.history.items()}  # arrays need the same NumPy
-        options = {name: re.sub(r"(^|=\(?)/[^,]*/(?=[^,])", r"\1.../", value)  # without absolute paths
-                   for name, value in self.metrics.get("options", {}).items()}
-        metrics = {**self.metrics, "options": options} if options else self.metrics
-        return _unpickle, (_copies.pack(self),), {"metrics": metrics, "classes": self.classes,
+        return _unpickle, (_copies.pack(self),), {"metrics": self.metrics, "classes": self.classes,
                                                   "_labels": self._labels, "history": history}
 
     def __setstate__(self, state: dict[str, Any]) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import re
 import sys
 import tempfile
 import warnings
@@ -26,6 +27,7 @@ _LAUNCH_OPTIONS = _HOST_OPTIONS | {"sync", "sync_include", "sync_exclude", "remo
 _SCHEDULER_VARIABLES = {"SLURM_JOB_ID", "PBS_NODEFILE", "LSB_JOBID", "PE_HOSTFILE"}
 _SWITCHES = {"sync", "survive", "elastic", "quiet", "backtrace"}
 _REPEATABLE = {"plugin", "sync_include", "sync_exclude"}
+_ABSOLUTE_FOLDER = re.compile(r"(^|=\(?)/[^,]*/(?=[^,])")  # in an option's value; a pickle has the metrics
 _ALIASES = {"out": "output", "virtual_ranks": "ranks", "data.label": "label", "data.target": "target"}
 
 
@@ -232,6 +234,7 @@ def train(X: Any = None, y: Any = None, *, ranks: int | str | None = None, regre
                 files.omitted = _dropped_columns(X, y, regression, is_label, options)
             options = files.write(X, y, regression, is_label, options)
         metrics = _job.run(_command(ranks, {**options, **start}), explain=files.explain)
+        metrics["options"] = {name: _ABSOLUTE_FOLDER.sub(r"\1.../", value) for name, value in metrics["options"].items()}
         model = Model(run)
         model.metrics, model.history = metrics, _history.read(run)
     except BaseException as error:
