@@ -8,9 +8,9 @@
 #include "model/net.h"
 #include "model/pretrained/pretrained.h"
 #include "run/config/config.h"
+#include "run/resume/model_links.h"
 #include "run/weights/adapter_folder.h"
 #include "run/weights/hub.h"
-#include "run/weights/portable_paths.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -51,7 +51,7 @@ tally_status tally_base_model_find(tally_run *run)
     TALLY_TRY(tally_model_folder(run->options->model, given));
     if (!*given) return TALLY_OK;
     TALLY_TRY(tally_path(recalled, "%s", given));
-    portable_recall_model(run->options->base_hash, recalled);
+    model_link_follow(run->options->base_hash, recalled);
     TALLY_TRY(tally_hub_find(recalled, dir));
     if (strcmp(given, dir) != 0) TALLY_TRY(tally_base_model_set(run, "dir", dir));
     if (!run->options->base_hash || tally_file_exists(dir))

@@ -1,10 +1,7 @@
 /* portable_paths.c — the names by which an export refers to files, without an absolute path.
  *
  * Exports are given away, and a path tells the names of users and projects.  Data outside the working
- * directory keeps only its last name, behind "...", which no other file matches by accident.
- *
- * A saved model must find its base model from any directory of the machine that saved it.  A link in
- * ~/.cache/tally/base-models, named by the hash that opening the model checks, leads there. */
+ * directory keeps only its last name, behind "...", which no other file matches by accident. */
 
 #include "run/weights/portable_paths.h"
 
@@ -15,9 +12,9 @@
 #include "data/json.h"
 #include "model/model.h"
 #include "run/checkpoint/rewind/rewind.h"
+#include "run/resume/model_links.h"
 #include "run/weights/hub.h"
 
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -113,58 +110,12 @@ static tally_status convert_members(json_t *object)
     return TALLY_OK;
 }
 
-/* ---- base models ---- */
-
-static bool find_link(const char *hash, char link[TALLY_PATH_MOST])
-{
-    const char *cache = getenv("XDG_CACHE_HOME"), *home = getenv("HOME");
-    const bool has_cache = cache && *cache;
-
-    return hash && *hash && !hash[strspn(hash, "0123456789abcdef")] &&
-           (has_cache || home) &&
-           !tally_path(link, "%s%s/tally/base-models/%s", has_cache ? cache : home,
-                       has_cache ? "" : "/.cache", hash);
-}
-
-/* Without the link, the folder is still found from this directory. */
-static void remember(const char *hash, const char *folder)
-{
-    char link[TALLY_PATH_MOST], real[TALLY_PATH_MOST], links[TALLY_PATH_MOST];
-
-    if (find_link(hash, link) && realpath(folder, real) &&
-        !tally_path(links, "%.*s", (int)(strrchr(link, '/') - link), link) &&
-        !tally_directory_make(links)) {
-        unlink(link);
-        if (symlink(real, link) == 0) return;
-    }
-    tally_error_clear();
-}
-
-void portable_recall_model(const char *hash, char folder[TALLY_PATH_MOST])
-{
-    char link[TALLY_PATH_MOST], real[TALLY_PATH_MOST];
-
-    if (*folder != '/' && !tally_file_exists(folder) && find_link(hash, link) &&
-        realpath(link, real))
-        memcpy(folder, real, strlen(real) + 1);
-}
-
-void portable_recall_tokenizer(json_t *schema)
-{
-    char folder[TALLY_PATH_MOST];
-
-    if (!json_object_get(schema, "folder") ||
-        tally_path(folder, "%s", tally_json_text_at(schema, "folder")))
-        return;
-    portable_recall_model(tally_json_text_at(schema, "xxh3"), folder);
-    json_string_set(json_object_get(schema, "folder"), folder);
-}
-
 /* ---- descriptions ---- */
 
 tally_status portable_schema(json_t *schema)
 {
-    remember(tally_json_text_at(schema, "xxh3"), tally_json_text_at(schema, "folder"));
+    model_link_add(tally_json_text_at(schema, "xxh3"),
+                   tally_json_text_at(schema, "folder"));
     TALLY_TRY(convert_string(json_object_get(schema, "folder"), true));
     return convert_string(
         json_object_get(json_object_get(schema, "chat_settings"), "source"), false);
@@ -181,7 +132,7 @@ tally_status portable_description(json_t *description)
         json_object_del(description, unneeded[i]);
     if (json_object_get(options, "base_hash") &&
         !tally_model_folder(tally_json_text_at(options, "model"), folder))
-        remember(tally_json_text_at(options, "base_hash"), folder);
+        model_link_add(tally_json_text_at(options, "base_hash"), folder);
     TALLY_TRY(convert_members(options));
     return portable_schema(json_object_get(description, "schema"));
 }

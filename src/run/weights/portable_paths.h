@@ -11,16 +11,10 @@
  * directory, or ".../NAME" if the two share no folder. */
 tally_status portable_model_name(const char *folder, char name[TALLY_PATH_MOST]);
 
-/* Replaces the paths in a description, and remembers its base model on this machine. */
+/* Replaces the paths in a description, and adds a link to its base model (model_links.h). */
 tally_status portable_description(json_t *description);
 
 /* The same for a schema alone, which may be NULL. */
 tally_status portable_schema(json_t *schema);
-
-/* Replaces a missing folder by that of the remembered base model with this hash, if there is one. */
-void portable_recall_model(const char *hash, char folder[TALLY_PATH_MOST]);
-
-/* The same for the folder of a schema's tokenizer.  The schema may be NULL. */
-void portable_recall_tokenizer(json_t *schema);
 
 #endif

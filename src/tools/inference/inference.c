@@ -22,7 +22,6 @@
 #include "run/weights/base_model.h"
 #include "run/weights/hub.h"
 #include "run/weights/import.h"
-#include "run/weights/portable_paths.h"
 
 #include <assert.h>
 #include <limits.h>
@@ -182,7 +181,6 @@ static tally_status read_options(tally_inference *m, const tally_inference_origi
     }
     m->schema = json_incref(json_object_get(m->description, "schema"));
     json_object_del(m->description, "schema");
-    portable_recall_tokenizer(m->schema);
     return read_stored_options(m, path);
 }
 

@@ -124,11 +124,14 @@ class Jobs(Case):
             os.mkdir("out")
             model.save("out/saved")
             Path("out/pickle").write_bytes(pickle.dumps(model))
+            train(self.folder / "a.jsonl", data__tokenizer=self.folder / "base", steps=1, validate=0, batch_size=2,
+                  model="transformer:layers=1,heads=2,width=16,block=16").save("out/own.safetensors")
             for words in "out/peft --format peft", "out/hf --format hf", "out/model.gguf":
                 self.command(f"export {self.folder}/run -o {words}")
             for path in filter(Path.is_file, Path("out").rglob("*")):
                 self.assertNotIn(self.folder.name.encode(), path.read_bytes(), path)
             os.chdir("out/hf")
+            self.command("eval ../own.safetensors --data ../../a.jsonl")
             for copy in tally.load("../saved"), tally.load("../peft"), pickle.loads(Path("../pickle").read_bytes()):
                 self.assertEqual(copy.generate("Tom", tokens=3), model.generate("Tom", tokens=3))
 
