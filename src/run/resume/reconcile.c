@@ -29,12 +29,12 @@
 #include "run/elastic/restore.h"
 #include "run/elastic/supervision.h"
 #include "run/metrics/metrics.h"
+#include "run/resume/comparison.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <xxhash.h>
 
 enum { STALL_SECONDS = 600 }; /* the default of --timeout, which is not resolved yet */
 
@@ -48,98 +48,6 @@ typedef struct request {
 bool reconcile_is_needed(void)
 {
     return !supervision_find().launch && !getenv(TALLY_SYNC_ROOT);
-}
-
-/* ---- whether the disks differ ---- */
-
-/* The ranks take the maximum of each field.  A value's complement gives its minimum. */
-typedef struct summary {
-    uint64_t hash, hash_complement, run, run_complement;
-    uint64_t metrics_step, first_metrics_step; /* up to the newest checkpoint */
-    uint64_t is_checkpoint;
-} summary;
-
-static const uint64_t value_mask = INT64_MAX;
-
-static uint64_t hash_manifest(const char *folder, uint64_t seed)
-{
-    char path[TALLY_PATH_MOST];
-    TALLY_SCOPED char *text = NULL;
-    size_t n;
-
-    if (tally_path(path, "%s/manifest.json", folder) ||
-        tally_file_read(path, SIZE_MAX / 2, &text, &n))
-        return seed;
-    return XXH3_64bits_withSeed(text, n, seed);
-}
-
-/* Its manifest, and which of the files that all ranks read are there. */
-static uint64_t hash_checkpoint(const char *path, uint64_t seed)
-{
-    TALLY_SCOPED_MANIFEST m = {0};
-
-    if (tally_manifest_read(&m, path)) return seed;
-    for (size_t i = 0; i < m.count; i++)
-        seed += !m.files[i].readers && tally_exists_in(path, m.files[i].name);
-    return XXH3_64bits_withSeed(&m.xxh3, sizeof m.xxh3, seed);
-}
-
-/* What cannot be read counts as missing here; whoever needs it reports the error. */
-static summary summarize(const request *q)
-{
-    char path[TALLY_PATH_MOST];
-    TALLY_SCOPED uint64_t *steps = NULL;
-    json_auto_t *description = NULL;
-    tally_status looked = TALLY_OK;
-    summary s = {.is_checkpoint = location_is_checkpoint(q->folder, &looked)};
-    uint64_t step = q->step;
-    size_t count = 0;
-
-    if (!step && !tally_checkpoint_list(q->folder, &steps, &count) && count)
-        step = steps[0];
-    s.hash = hash_manifest(q->folder, 0);
-    if (!tally_checkpoint_path(path, q->folder, step, ""))
-        s.hash = hash_checkpoint(path, s.hash);
-    if (!tally_path(path, "%s/best", q->folder)) s.hash = hash_checkpoint(path, s.hash);
-    s.hash &= value_mask;
-    s.hash_complement = value_mask - s.hash;
-    if (!tally_description_find(&description, q->folder))
-        s.run = tally_description_run(description) & value_mask;
-    s.run_complement = s.run ? value_mask - s.run : 0;
-    if (!inventory_metrics_step(q->folder, &s.metrics_step))
-        s.metrics_step = tally_min(s.metrics_step, step);
-    s.first_metrics_step = q->comm->rank == 0 ? s.metrics_step : 0;
-    tally_error_clear();
-    return s;
-}
-
-static tally_status compare_disks(const request *q, bool *differ)
-{
-    const summary own = summarize(q);
-    summary all = own;
-
-    *differ = false;
-    TALLY_TRY(tally_all_reduce_once(q->comm, &all, sizeof all / sizeof(uint64_t),
-                                    TALLY_INT64, TALLY_LARGEST));
-    if (all.is_checkpoint) return TALLY_OK;
-    if (all.run && all.run != value_mask - all.run_complement)
-        return tally_agree(
-            q->comm,
-            own.run && own.run != all.run
-                ? TALLY_FAIL(FILE,
-                             "%s holds a different run on this host than on another: "
-                             "move the one away that is not to be resumed",
-                             q->folder)
-                : TALLY_OK);
-    *differ = all.hash != value_mask - all.hash_complement ||
-              (!q->is_dry && all.first_metrics_step < all.metrics_step);
-    if (!*differ || !q->is_dry) return TALLY_OK;
-    return tally_agree(
-        q->comm,
-        TALLY_FAIL(FILE,
-                   "the hosts hold different states of %s, and a dry run copies "
-                   "no files; make the dry run on the host with the newest one",
-                   q->folder));
 }
 
 /* ---- the choice, on disk 0 ---- */
@@ -253,7 +161,7 @@ static tally_status read_disk(keeper *k, disk_state *state)
     state->jobs = tally_description_jobs(description);
     state->rewinds = rewind_count(json_object_get(description, REWIND_KEY));
     state->keep = tally_description_count(description, "keep");
-    state->manifest_hash = hash_manifest(q->folder, 0);
+    state->manifest_hash = comparison_hash_manifest(q->folder, 0);
     state->has_foreign_best = location_has_foreign_best(q->folder, &status);
     return status;
 }
@@ -411,7 +319,7 @@ static tally_status reconcile(const request *q)
     const double limit = c->limit;
     bool differ;
 
-    TALLY_TRY(compare_disks(q, &differ));
+    TALLY_TRY(comparison_of_disks(c, q->folder, q->step, q->is_dry, &differ));
     if (!differ) return TALLY_OK;
     TALLY_TRY(tally_watch_open(
         c, &(tally_watch_terms){STALL_SECONDS, .awaits_progress = true}));
