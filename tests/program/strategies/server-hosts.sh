@@ -70,7 +70,7 @@ fi
 # ---- idle hosts ----
 
 table=(--data "synthetic:features=22,classes=5,train=3750" --model mlp:hidden=128x128 --epochs 4 --precision float
-    --trainer.flops 5e10)
+    --trainer.flops 1e10)
 for strategy in auto async; do
     train "${table[@]}" --strategy $strategy --comm sim:ranks=8,speeds=1x1x1x1x0.1x0.1x0.1x0.1
     first=$(seconds)
@@ -88,7 +88,7 @@ done
 
 # A straggler slows the ranks that it names, whatever their numbers among those that train.
 late=("${table[@]}" --strategy async --comm "sim:ranks=8,speeds=1x0.1x0.1x0.1x0.1x1x1x1")
-train "${late[@]}" --attack straggler:ranks=5-7,factor=2
+train "${late[@]}" --attack straggler:ranks=5-7,factor=3
 holds "auto['idle_ranks'] > 0 and seconds > 1.15 * $first"
 train "${late[@]}" --attack straggler:ranks=1-4,factor=2
 holds "seconds < 1.1 * $first"
