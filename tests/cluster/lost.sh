@@ -7,7 +7,6 @@
 [ -n "$MPIEXEC" ] || skip "there is no mpirun"
 unset MPIEXEC
 cd "$work" || exit 1
-export TMPDIR=$work
 common=(--data digits --model mlp:hidden=24 --batch-size 8 --seed 3 --threads 1 --schedule constant)
 # The error feedback of topk, and a shard of the optimizer, belong to single ranks.
 compressed=("${common[@]}" --ranks 6 --exchange gather --compression topk)
@@ -61,7 +60,7 @@ stop_and_compare run "${sharded[@]}"
 
 start train "${compressed[@]}" "${endless[@]}" --snapshot-every 10
 await has_temporary_checkpoint
-folder=$(echo "$work"/tally-run-*)
+folder=$(echo tally-run-*)
 [ "$(stat -c %a "$folder")" = 700 ] || fail "others may read $folder"
 lose KILL "0 1 2"
 stop_and_compare "$folder" "${compressed[@]}"
@@ -82,6 +81,15 @@ wait "$launcher" || fail "without process 1: exit $?: $(tail -n 5 err)"
 grep -q "launch 2 runs .* from step 30," err || fail "more than 10 steps are lost: $(<err)"
 [[ -n $whole && $(field final_weights_xxh3 <out) == "$whole" ]] || fail "other weights without process 1"
 ! has_temporary_folder || fail "a finished run has left its temporary folder"
+
+# ---- without --output, a run that would be saved without the option stays ----
+
+for long in "1e18 --checkpoint-every=2" "0 --seed=3"; do
+    TALLY_LONG_RUN_SECONDS=${long% *} expect 0 "has all of tally-run-" "$TALLY" launch -n 1 --host-timeout 60 train \
+        "${common[@]}" --steps 4 --snapshot-every 3 --quiet "${long#* }"
+    [ -f "$(echo tally-run-*)/checkpoints/step-000000000004/weights.safetensors" ] || fail "$long: the model is lost"
+    rm -rf tally-run-*
+done
 
 # ---- a job script that is repeated with more steps ----
 

@@ -25,7 +25,7 @@ training=(train --data digits --model mlp:hidden=24 --batch-size 8 --threads 1 -
 whole=$("$TALLY" "${training[@]}" --ranks 3 --quiet 2>err | field final_weights_xxh3)
 has_saved() { cluster exec 3 sh -c "grep -qs '\"saved\": [1-9]' $work/disk/tally-run-*/elastic.json"; }
 
-cluster exec 1 env TMPDIR="$work/disk" "$TALLY" launch --hostfile "$hosts" --remote-shell "$remote_shell" \
+cluster exec 1 env -C "$work/disk" "$TALLY" launch --hostfile "$hosts" --remote-shell "$remote_shell" \
     --host-timeout 10 "${training[@]}" --trainer.nap 0.05 --snapshot-every 10 >out 2>err </dev/null &
 job=$!
 await has_saved

@@ -10,6 +10,7 @@
 #include "cli/launch/training.h"
 #include "data/json.h"
 #include "run/checkpoint/rewind/resume_point.h"
+#include "run/checkpoint/schedule/automatic_folder.h"
 #include "run/config/precedence.h"
 #include "run/elastic/support.h"
 #include "run/resume/first_start.h"
@@ -17,6 +18,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 static bool has_option(const launch_request *r, const char *names)
 {
@@ -52,15 +54,16 @@ static bool is_stored(const char *resume, const tally_run *request)
     return steps && strtoull(steps, NULL, 10) > 0;
 }
 
-/* The agent of each host creates the folder. */
+/* The agent of each host creates the folder, and may remove it, so no other job may have its name. */
 static tally_status add_temporary_output(launch_request *r)
 {
-    const char *parent = variable_text("TMPDIR");
-    char name[17];
+    char path[TALLY_PATH_MOST], suffix[17];
 
-    random_name(name);
+    TALLY_TRY(automatic_folder_make("run", path));
+    rmdir(path);
+    random_name(suffix);
     command_add(&r->program, "--output");
-    command_add(&r->program, "%s/tally-run-%s", parent ? parent : "/tmp", name);
+    command_add(&r->program, "%s-%.8s", path, suffix);
     r->has_temporary_output = true;
     return tally_arena_check(&r->program.memory, "the command");
 }

@@ -22,6 +22,7 @@
 #include "cli/launch/monitor/signals.h"
 #include "cli/sync/files/disk.h"
 #include "data/messages/advice.h"
+#include "run/checkpoint/schedule/automatic_folder.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -42,7 +43,8 @@ static void finish(supervisor *s, int code)
 
 static bool is_temporary(const supervisor *s)
 {
-    return s->job.folder && s->job.plan->request->has_temporary_output;
+    return s->job.folder && s->job.plan->request->has_temporary_output &&
+           !s->keeps_result;
 }
 
 /* ---- hosts ---- */
@@ -324,6 +326,19 @@ static void finish_unsaved(supervisor *s)
     finish(s, 128 + signals_stop());
 }
 
+/* A run without --output is saved if it would be without snapshots; --quiet must not hide where. */
+static void finish_run(supervisor *s, const host *first)
+{
+    s->keeps_result = is_temporary(s) && (s->job.settings.options->checkpoint_every ||
+                                          tally_running_seconds() - s->begun >=
+                                              automatic_folder_seconds());
+    if (s->job.folder && !is_temporary(s))
+        history_add(&s->history, !s->job.quiet || s->keeps_result,
+                    "the run has finished; host %s has all of %s", first->entry.name,
+                    s->job.folder);
+    finish(s, 0);
+}
+
 static void conclude(supervisor *s)
 {
     const launch l = s->launch;
@@ -335,12 +350,8 @@ static void conclude(supervisor *s)
         s->exclusions = 0;
     }
     launch_end(s);
-    if (kind == OUTCOME_FINISHED && s->job.folder && !is_temporary(s))
-        history_add(&s->history, !s->job.quiet,
-                    "the run has finished; host %s has all of %s",
-                    s->hosts.at[l.first_host].entry.name, s->job.folder);
     if (kind == OUTCOME_FINISHED)
-        finish(s, 0);
+        finish_run(s, &s->hosts.at[l.first_host]);
     else if (signals_stop() && s->job.trains && l.phase == LAUNCH_TRAINING &&
              kind != OUTCOME_STOPPED)
         finish_unsaved(s);

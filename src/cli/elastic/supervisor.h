@@ -53,6 +53,7 @@ typedef struct supervisor {
     double begun;        /* when the supervisor started */
     double interrupted;  /* when training last stopped */
     char estimates[MAX_ESTIMATES_BYTES]; /* of the last launch that has trained */
+    bool keeps_result;                   /* of a run without --output */
     bool done;
     int code;
 } supervisor;

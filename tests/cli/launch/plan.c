@@ -218,7 +218,8 @@ Test(plan, training_is_recognized_behind_a_wrapper)
 {
     expect_ok(render(LAUNCHER_OPEN_MPI_5,
                      "apptainer exec a.sif tally train --snapshot-every 5"));
-    has("--snapshot-every 5 --output /tmp/tally-run-");
+    has("--snapshot-every 5 --output ");
+    has("tally-run-");
 }
 
 Test(plan, only_survive_turns_on_the_recovery_of_open_mpi)

@@ -234,7 +234,7 @@ def check_restarts():
     plain = ["launch", "--oversubscribe", "--bind-to", "none", *command, "--steps", "60"]
     wanted, undisturbed = weights(run(*elastic)), weights(run(*plain))
     job = subprocess.Popen([TALLY, *plain, "--snapshot-every", "2", "--trainer.nap", "0.05"],
-                           env={**os.environ, "STARTED_IN": os.getcwd(), "TMPDIR": os.getcwd()}, stdin=subprocess.DEVNULL,
+                           env={**os.environ, "STARTED_IN": os.getcwd()}, stdin=subprocess.DEVNULL,
                            stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
     while not any(json.loads(path.read_text())["saved"] for path in Path().glob("tally-run-*/elastic.json")):
         assert job.poll() is None, job.stderr.read()
