@@ -102,8 +102,8 @@ class Job:
 
     def launches(self) -> list[tuple[int, int]]:
         """The number of hosts and the first step of each launch that began to train."""
-        return [(int(hosts), int(step))
-                for hosts, step in re.findall(r"launch \d+ runs on (\d+) host.* from step (\d+)", self.log())]
+        return [(int(hosts), int(step or 0))
+                for hosts, step in re.findall(r"launch \d+ runs on (\d+) host.*?(?: from step (\d+))?, after", self.log())]
 
     def fail(self, message: str) -> None:
         study.fail(f"{message}\n{self.log()[-6000:]}")

@@ -14,7 +14,7 @@ cached() { cluster exec "$1" python3 "$source/stored.py" "$TALLY_CACHE"; }
 
 supervise 1 -x TALLY_CACHE -x TALLY_CACHE_MIN -x TALLY_BLOCK_BYTES -x TALLY_LARGE_DATA_BYTES train "${training[@]}" \
     --trainer.nap 0.02 --steps 1000000 --log-every 1 --ranks 3 --output "$run"
-await_message "launch 1 runs on 3 hosts with 3 ranks from step 0"
+await_message "launch 1 runs on 3 hosts with 3 ranks, after"
 await has_saved 2 1
 TALLY_CACHE=$work/whole "$TALLY" train "${training[@]}" --steps 1 --quiet
 within 0.14 "$(cached 2)" $(($(python3 "$source/stored.py" whole) * 114 / 300)) ||

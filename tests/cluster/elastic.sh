@@ -13,7 +13,7 @@ endless=(--host-timeout 10 train "${training[@]}" --trainer.nap 0.02 --steps 100
 has_saved() { (($(newest_checkpoint "$1") + 0 > $2)); }
 
 supervise 1 "${endless[@]}"
-await_message "launch 1 runs on 3 hosts with 3 ranks from step 0"
+await_message "launch 1 runs on 3 hosts with 3 ranks, after"
 await has_saved 2 1
 cluster destroy 3
 await_message "host 10.77.0.3 is lost"

@@ -94,7 +94,8 @@ done
 # ---- a job script that is repeated with more steps ----
 
 for steps in 4 8; do
-    expect 0 "from step $((steps - 4))," "$TALLY" launch -n 1 --host-timeout 60 train "${common[@]}" --snapshot-every 3 \
+    ((steps == 4)) && begin="ranks, after" || begin="from step 4,"
+    expect 0 "$begin" "$TALLY" launch -n 1 --host-timeout 60 train "${common[@]}" --snapshot-every 3 \
         --checkpoint-every 2 --keep 9 --steps $steps --auto-resume repeated
 done
 [[ -d repeated/checkpoints/step-000000000002 && -d repeated/checkpoints/step-000000000008 ]] ||

@@ -89,16 +89,18 @@ static void begin_training(supervisor *s, int64_t step)
 {
     const uint64_t hosts = count_members(s);
     const double seconds = tally_running_seconds() - s->interrupted;
-    char from[96] = "";
+    char ranks[48] = "", from[48] = "";
 
     if (s->job.trains)
-        snprintf(from, sizeof from, " with %" PRIu64 " ranks from step %" PRId64,
-                 s->job.has_real_ranks ? s->launch.outcome.processes : s->job.ranks,
-                 step);
+        snprintf(ranks, sizeof ranks, " with %" PRIu64 " ranks",
+                 s->job.has_real_ranks ? s->launch.outcome.processes : s->job.ranks);
+    if (s->job.trains && (step || s->history.launch > 1))
+        snprintf(from, sizeof from, " from step %" PRId64, step);
     s->history.saved = step;
     history_add(&s->history, !s->job.quiet,
-                "launch %" PRId64 " runs on %" PRIu64 " host%s%s, after %.1f s",
-                s->history.launch, hosts, tally_text_plural(hosts), from, seconds);
+                "launch %" PRId64 " runs on %" PRIu64 " host%s%s%s, after %.1f s",
+                s->history.launch, hosts, tally_text_plural(hosts), ranks, from,
+                seconds);
     EACH_HOST(h, &s->hosts) h->proven = h->processes > 0;
     s->redundant = !s->launch.lost_host;
     enter(s, LAUNCH_TRAINING);
