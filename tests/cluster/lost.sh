@@ -72,11 +72,11 @@ rm -r "$folder"
 short=(train "${common[@]}" --steps 50 --trainer.nap 0.002 --json)
 whole=$("$TALLY" launch -n 3 "${short[@]}" --quiet 2>/dev/null | field final_weights_xxh3)
 hold_rank 1 35 0.002
-start "${short[@]}" --snapshot-every 10
+start "${short[@]}" --snapshot-every 10 --stall-timeout 1
 unset LD_PRELOAD
 await test -e held
 await has_temporary_checkpoint
-lose KILL 1
+lose STOP 1
 wait "$launcher" || fail "without process 1: exit $?: $(tail -n 5 err)"
 grep -q "launch 2 runs .* from step 30," err || fail "more than 10 steps are lost: $(<err)"
 [[ -n $whole && $(field final_weights_xxh3 <out) == "$whole" ]] || fail "other weights without process 1"

@@ -57,6 +57,7 @@ typedef struct agent {
     wrapper *wrappers;
     size_t count, capacity;
     bool exits, removes_folder, is_suspended;
+    bool kills_stalled; /* ranks, under --snapshot-every */
 } agent;
 
 socklen_t agent_address(const char *key, struct sockaddr_un *address)
@@ -144,7 +145,7 @@ static void take_from_wrapper(agent *a, wrapper *w, json_t *message)
     channel_send(&a->supervisor, "O", message);
 }
 
-/* A wrapper that is silent is stopped; its rank is left to --timeout. */
+/* A wrapper that is silent is stopped; without snapshots its rank is left to --timeout. */
 static void serve_wrappers(agent *a)
 {
     for (size_t i = a->count; i-- > 0;) {
@@ -153,7 +154,8 @@ static void serve_wrappers(agent *a)
         for (json_t *message; (message = channel_receive(&w->link));
              json_decref(message))
             take_from_wrapper(a, w, message);
-        if (channel_tend(&w->link, a->timeout) || (w->launch && !w->link.ended))
+        if (channel_tend(&w->link, a->timeout) ||
+            (w->launch && !w->link.ended && !a->kills_stalled))
             continue;
         if (w->launch && !w->exited) {
             kill(-w->pid, SIGKILL);
@@ -176,6 +178,9 @@ static void take_from_supervisor(agent *a, json_t *message)
         return;
     a->exits |= message_is(message, "exit");
     a->removes_folder |= json_is_true(json_object_get(message, "removes"));
+    if (message_is(message, "start"))
+        a->kills_stalled =
+            json_number_value(json_object_get(message, "stall_timeout")) > 0;
     if (message_is(message, "prepare") || message_is(message, "kill")) {
         kill_ranks(a);
         json_decref(a->pending);

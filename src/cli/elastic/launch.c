@@ -158,13 +158,17 @@ static void take_joined(supervisor *s, host *joined, const json_t *message)
                                             placement_options(&s->hosts, &placement))
                       : NULL;
 
+    const tally_config *o = s->job.settings.options;
+    const double stall_timeout = s->job.trains && o->guard ? o->patience : 0;
+
     if (environment && awaits_host(s))
         json_object_set_new(environment, TALLY_AWAITS_HOST, json_string("1"));
     EACH_HOST(h, &s->hosts)
     {
         if (!h->processes) continue;
-        channel_send(&h->agent, "{s:s, s:I, s:I, s:I, s:s, s:O*, s:o*}", "type",
-                     "start", "saved", (json_int_t)s->history.saved, "seconds",
+        channel_send(&h->agent, "{s:s, s:f, s:I, s:I, s:I, s:s, s:O*, s:o*}", "type",
+                     "start", "stall_timeout", stall_timeout, "saved",
+                     (json_int_t)s->history.saved, "seconds",
                      (json_int_t)(tally_running_seconds() - s->begun), "failures",
                      (json_int_t)s->restarts, "estimates", s->estimates, "environment",
                      environment, "variables",

@@ -6,7 +6,9 @@
  * `tally train` gets a socket (run/elastic/supervision.h).  Other programs get the variables of
  * torchrun, and SIGTERM before a restart. */
 
+#include "base/system/liveness.h"
 #include "base/system/route.h"
+#include "base/system/running_clock.h"
 #include "cli/elastic/channel.h"
 #include "cli/elastic/roles.h"
 #include "cli/launch/words.h"
@@ -37,7 +39,9 @@ typedef struct rank {
     int64_t launch;
     uint64_t number;
     double timeout;
-    pid_t pid; /* of the program */
+    double stall_timeout; /* for which the program may be stopped; 0: no limit */
+    double last_running;  /* when it was last seen not to be */
+    pid_t pid;            /* of the program */
     bool trains;
 } rank;
 
@@ -166,6 +170,8 @@ static tally_status start_program(rank *r, json_t *start, char *const *words)
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0)
         return TALLY_FAIL(NETWORK, "cannot open a Unix socket: %s", strerror(errno));
     r->trains = !json_object_get(start, "variables");
+    r->stall_timeout = json_number_value(json_object_get(start, "stall_timeout"));
+    r->last_running = tally_running_seconds();
     unsetenv(ELASTIC_LAUNCH);
     if (r->trains)
         set_supervision(r, start, pair[1]);
@@ -195,6 +201,21 @@ static tally_status take(rank *r, json_t *message, char *const *words)
     return TALLY_OK;
 }
 
+/* A suspension of the whole job stops this process too, and with it the clock. */
+static void kill_if_stalled(rank *r)
+{
+    const double now = tally_running_seconds();
+
+    if (!tally_process_is_stopped((uint64_t)r->pid)) r->last_running = now;
+    if (now - r->last_running < r->stall_timeout) return;
+    fprintf(stderr,
+            "tally launch: process %" PRIu64
+            " has been stopped for %g s (--stall-timeout), and is replaced\n",
+            r->number, r->stall_timeout);
+    kill(r->pid, SIGKILL);
+    r->stall_timeout = 0;
+}
+
 static tally_status attend(rank *r, char *const *words, int *status)
 {
     for (bool ended = false; !ended;) {
@@ -212,6 +233,7 @@ static tally_status attend(rank *r, char *const *words, int *status)
 
             TALLY_TRY(take(r, message, words));
         }
+        if (!ended && r->stall_timeout > 0) kill_if_stalled(r);
         if (!ended && !channel_tend(&r->agent, r->timeout)) kill(0, SIGKILL);
     }
     return TALLY_OK;

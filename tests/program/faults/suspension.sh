@@ -47,6 +47,6 @@ survives() {
 }
 
 in_parallel survives suspend_all --elastic --host-timeout 6 -n 2 "${job[@]}"
-in_parallel survives suspend_launcher --elastic --host-timeout 6 -n 2 "${job[@]}"
+in_parallel survives suspend_launcher --host-timeout 6 -n 2 "${job[@]}" --snapshot-every 5
 in_parallel survives suspend_all -n 2 "${job[@]}" --trainer server:computes=false
 finish
