@@ -14,6 +14,8 @@ while read -r option spec key value; do
 done <<'END'
 comm sim:ranks=3 overheads 0
 comm sim:ranks=3 congestion 1
+comm hosted:ranks=3 guard true
+comm hosted:ranks=3 patience 5
 attack straggler:ranks=1 rows 1
 attack label_flip:ranks=1 rows 0
 trainer admm:method=pdadmm uneven true
