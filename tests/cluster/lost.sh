@@ -5,6 +5,7 @@
 . "$(dirname "$0")/../program/lib.sh"
 
 [ -n "$MPIEXEC" ] || skip "there is no mpirun"
+read -ra own_mpirun <<<"$MPIEXEC"
 unset MPIEXEC
 cd "$work" || exit 1
 common=(--data digits --model mlp:hidden=24 --batch-size 8 --seed 3 --threads 1 --schedule constant)
@@ -101,9 +102,14 @@ done
 [[ -d repeated/checkpoints/step-000000000002 && -d repeated/checkpoints/step-000000000008 ]] ||
     fail "the checkpoints of the repeated job: $(ls repeated/checkpoints)"
 
+# ---- a single process without a launcher saves as often ----
+
+"$TALLY" train "${common[@]}" run.ini --steps 15 --quiet --output alone >out 2>err || fail "$(<err)"
+[ -d alone/checkpoints/step-000000000010 ] || fail "the checkpoints of one process: $(ls alone/checkpoints)"
+
 # ---- refusals and failures ----
 
-expect 2 "snapshot-every needs .* tally launch" "$TALLY" train "${common[@]}" run.ini
+expect 2 "snapshot-every needs .* tally launch" "${own_mpirun[@]}" -n 1 "$TALLY" train "${common[@]}" run.ini
 expect 2 "remove --comm" "$TALLY" launch train "${common[@]}" --snapshot-every 10 --comm sim:ranks=6
 expect 2 "cannot be used with" "$TALLY" launch -n 2 train --data digits --snapshot-every 10 --trainer server
 expect 7 "that would repeat" "$TALLY" launch -n 1 --host-timeout 60 train "${common[@]}" --snapshot-every 1000 --lr 1e30

@@ -15,7 +15,8 @@ tally_status elastic_check_options(const tally_run *request);
 /* Whether a command or a program sets --snapshot-every; the value of a stored run does not count. */
 bool elastic_asks_for_snapshots(const tally_run *run);
 
-/* Returns TALLY_OPTION if it does, and no supervisor would restart the run. */
+/* Returns TALLY_OPTION if it does, and no supervisor would restart the run, unless a process without a
+ * launcher saves that often.  The options must be resolved. */
 tally_status elastic_check_snapshots(const tally_run *run);
 
 #endif
