@@ -253,12 +253,12 @@ if with_data_limit 120 --version; then
     done
 fi
 
-# ---- the prediction against the clock of simulated ranks, which charges matrix multiplications alone ----
+# ---- the prediction against the clock of simulated ranks, on links that take no CPU time ----
 
 options=(--data digits --model mlp:hidden=256x256x256x256 --batch-size 64 --accumulate 8 --steps 2)
 train alone 1
-train timed 3 --pipeline 3 --comm sim:ranks=3,beta=2e-9
-predicted=$("$TALLY" bench predict "${options[@]}" --pipeline 3 --net sim:beta=2e-9 --matmul 100 --memory 1e6 --json \
+train timed 3 --pipeline 3 --comm sim:ranks=3,beta=2e-9,tcp=0
+predicted=$("$TALLY" bench predict "${options[@]}" --pipeline 3 --net sim:beta=2e-9,tcp=0 --matmul 100 --memory 1e6 --json \
     --compute "$(field step_ms_median <alone.json)e-3" | field step_ms)
 near "$(field step_ms_median <timed.json)" "$predicted" 0.1 || fail "predicted $predicted ms: $(cat timed.json)"
 finish
