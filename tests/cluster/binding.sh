@@ -94,7 +94,7 @@ if [ -n "$launcher" ] && [ "$usable" = "$cores" ] && taskset -c 0,1 true 2>/dev/
     got=$(TALLY_PROGRAM=$work/tally MPIEXEC=$launcher "$(dirname "$0")/../../launch/run" -n auto \
         grep Cpus_allowed_list /proc/self/status 2>"$work/err" | cut -f 2 | sort | xargs)
     [ "$got" = "0 1" ] || fail "-n auto has bound its ranks to $got: $(<"$work/err")"
-    grep -q "2 ranks of 1 thread on a host, one rank per NUMA node" "$work/err" || fail "-n auto: $(<"$work/err")"
+    grep -q "2 ranks of 1 core on a host, one rank per NUMA node" "$work/err" || fail "-n auto: $(<"$work/err")"
 fi
 expect 2 "places and binds the ranks itself" "$TALLY" launch -n auto --bind-to core true
 

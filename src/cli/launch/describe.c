@@ -26,9 +26,8 @@ void describe_placement(FILE *out, const launch_plan *p)
     const tally_placement *a = &p->placement;
     const char *setting = thread_setting(p);
 
-    fprintf(out, "%zu rank%s of %zu %s%s on a host, ", a->ranks,
-            tally_text_plural(a->ranks), a->threads, setting ? "core" : "thread",
-            tally_text_plural(a->threads));
+    fprintf(out, "%zu rank%s of %zu core%s on a host, ", a->ranks,
+            tally_text_plural(a->ranks), a->threads, tally_text_plural(a->threads));
     if (a->domain)
         fprintf(out, "one rank per %s", a->domain);
     else

@@ -61,10 +61,10 @@ starts() {
 }
 if [[ -n $MPIEXEC ]] && ! grep -qs '^[1-9]' /sys/fs/cgroup/{,cpu/}cpu.{max,cfs_quota_us}; then
     unset OPENBLAS_NUM_THREADS OMP_NUM_THREADS
-    starts "1 rank of 4 threads" train --data digits --strategy async
-    starts "2 ranks of 2 threads" train --data digits --strategy vote
-    starts "2 ranks of 2 threads" train --data digits --strategy async --trainer.servers 2
-    starts "2 ranks of 2 threads" --link 100gbit,2us train --data digits --strategy async
+    starts "1 rank of 4 cores" train --data digits --strategy async
+    starts "2 ranks of 2 cores" train --data digits --strategy vote
+    starts "2 ranks of 2 cores" train --data digits --strategy async --trainer.servers 2
+    starts "2 ranks of 2 cores" --link 100gbit,2us train --data digits --strategy async
 fi
 
 # ---- idle hosts ----
