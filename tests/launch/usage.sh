@@ -54,6 +54,7 @@ install /dev/stdin greedy <<'END'
 cat >/dev/null
 END
 echo "data = libsvm:train=-" >piped.ini
+printf '%s\n' {0,1}" 1:"{1..9} | "$TALLY" train --data libsvm:train=- --steps 1 --quiet --output piped || fail "no run"
 while IFS='|' read -r left words; do
     # shellcheck disable=SC2086
     got=$(echo line | { MPIEXEC=$work/greedy "$TALLY" launch -n 1 $words 2>err || echo failed; cat; })
@@ -63,7 +64,13 @@ line|train run.ini
 line|env tally train run.ini
 line|eval run
 line|doctor
+line|predict run rows.csv -o out.csv
+line|predict run --probabilities rows.csv
+line|predict run --data digits
 |predict run
+|predict run -o out.csv --format csv
+|train --resume piped --steps 2
+|train --resume=piped --steps 2
 |train --data libsvm:train=-
 |train piped.ini
 |cat
