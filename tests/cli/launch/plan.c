@@ -319,12 +319,33 @@ Test(plan, credentials_stay_here_under_any_name)
     expect_forwarded("HF_ENDPOINT", "https://word@hub.test", false);
     expect_forwarded("HF_ENDPOINT", "https://hub.test/?a=1&access_token=b", false);
     expect_forwarded("HF_PROXY", "me:word@proxy.test:3128", false);
+    expect_forwarded("HF_TOKEN", "made-up\n", false);
+    expect_forwarded("HF_TOKEN", "12345", false);
+    expect_forwarded("HF_SIGNER", "-----BEGIN PRIVATE KEY-----\nmade-up\n", false);
+    expect_forwarded("HF_STORE", "Server=db.test;Password=word", false);
+    expect_forwarded("HF_STORE", "s3://me:1a/b@bucket", false);
     expect_forwarded("HF_ENDPOINT", "https://hub.test:8080/a?monkey=1", true);
     expect_forwarded("HF_HOME", "/home/me@site/postgres", true);
     expect_forwarded("HF_TOKEN_PATH", "/shared/token", true);
     expect_forwarded("HF_HUB_DISABLE_IMPLICIT_TOKEN", "1", true);
     expect_forwarded("TORCH_MAX_TOKENS", "2000000", true);
     expect_forwarded("TOKENIZERS_CACHE", "cache", true);
+}
+
+Test(plan, ordinary_variables_are_not_taken_for_credentials)
+{
+    setenv("DB_PASSWORD", "postgres", 1);
+    setenv("TEST_TOKEN", "test", 1);
+    setenv("USER", "postgres", 1);
+    expect_ok(render(LAUNCHER_HYDRA, "--host " A " train"));
+    lacks("USER");
+    expect_forwarded("HF_SPLIT", "test", true);
+    expect_forwarded("TORCH_SORT_KEY", "length", true);
+    expect_forwarded("TORCH_CACHE_KEY", "made-up-0123456789-0123456789", false);
+    expect_forwarded("HF_EOS_TOKEN", "<|endoftext|>", true);
+    expect_forwarded("HF_PAD_TOKEN_ID", "128001", true);
+    expect_forwarded("HF_DATA", "abfss://container@account.test/rows", true);
+    expect_forwarded("HF_ENDPOINT", "https://hub.test:8080/model@main", true);
 }
 
 Test(plan, a_launcher_that_sends_its_environment_gets_only_named_credentials)
@@ -335,6 +356,11 @@ Test(plan, a_launcher_that_sends_its_environment_gets_only_named_credentials)
     lacks("HF_TOKEN");
     expect_ok(render(LAUNCHER_INTEL, "--host " A " -x HF_TOKEN train"));
     lacks("HF_TOKEN");
+    expect_ok(render(LAUNCHER_HYDRA, "--host " A " -genvlist PATH,HF_TOKEN train"));
+    lacks("-u ");
+    expect_ok(
+        render(LAUNCHER_HYDRA, "--host " A " -genvlist PATH,HF_TOKEN_PATH train"));
+    has("-u HF_TOKEN ");
     expect_ok(render(LAUNCHER_SRUN, "--host " A " --export=ALL train"));
     lacks("HF_TOKEN");
     setenv("SLURM_JOB_ID", "1", 1);
