@@ -18,8 +18,11 @@ static const char credential_names[] =
     ".databrickscfg .comet.config .*secret* .*token .*credentials* .*_key .*_history "
     "kaggle.json credentials.json *_credentials.json client_secret*.json rclone.conf "
     "service[-_]account*.json secrets.toml secrets.json secrets.y*ml kubeconfig "
-    "secrets.py secrets.txt token.txt *_token.txt *[-_]key.txt password.txt "
+    "secrets.py "
     "id_rsa id_dsa id_ecdsa id_ed25519 id_*_sk *.p12 *.pfx *.ppk";
+/* A folder of texts may have these names too. */
+static const char credential_texts[] =
+    "secrets.txt token.txt *_token.txt *[-_]key.txt password.txt";
 static const char credential_folders[] =
     ".ssh .aws .azure .gnupg .kube .docker .kaggle";
 static const char credential_paths[] =
@@ -221,7 +224,7 @@ static bool is_in_ignored_folder(const exclusion_rules *r, const sync_entry *e)
     return false;
 }
 
-static bool is_credential(const sync_entry *e)
+static bool is_credential(const sync_entry *e, sync_scope scope)
 {
     const char *name = word_basename(e->path);
     TALLY_SCOPED char *text = NULL;
@@ -231,6 +234,10 @@ static bool is_credential(const sync_entry *e)
         word_matches(name, credential_folders) ||
         word_matches(e->path, credential_paths))
         return true;
+    if (word_matches(name, credential_texts))
+        return scope < SCOPE_NAMED ||
+               (!tally_file_read(e->path, MAX_KEY_BYTES, &text, &n) && text &&
+                !text_matches(text, "([^ =]+ +){3}"));
     return word_matches(name, "*.pem *.key *key*.json id_*sa* id_ed*") &&
            !tally_file_read(e->path, MAX_KEY_BYTES, &text, &n) &&
            strstr(text, "PRIVATE KEY-----");
@@ -256,7 +263,8 @@ sync_exclusion exclusion_of(const exclusion_rules *r, const sync_entry *e,
     if (scope == SCOPE_OWN) return INCLUDED;
     if (!rule) rule = find_rule(&r->of_files, e);
     if (rule && *rule != '!') return EXCLUDED_BY_USER;
-    if (is_credential(e) && (!rule || strpbrk(rule, "*?["))) return EXCLUDED_CREDENTIAL;
+    if (is_credential(e, scope) && (!rule || strpbrk(rule, "*?[")))
+        return EXCLUDED_CREDENTIAL;
     if (rule || scope == SCOPE_NAMED) return INCLUDED;
     if (word_matches(name, of_tools)) return EXCLUDED_TOOL;
     if (scope == SCOPE_PROJECT ? is_ignored(r, e) || is_in_ignored_folder(r, e)
