@@ -21,7 +21,7 @@ holds "len(r['pairs']) == 31 and max(r['site_of_node']) == 2" "${net[@]}" sim:ra
 # A slow host is no site, and the simulation has it.
 holds "r['slow_hosts'] == ['sim-2'] and r['site_of_node'] == [0] * 4 and r['training_sites'] == 1 and
     r['sim'].endswith('beta=8e-09,slow_node=2,slow_factor=5') and r['sim_mismatch'] is None and
-    near(r['training'][0]['gb_per_s'], 0.025)" "${net[@]}" sim:ranks=4,slow_node=2,slow_factor=5
+    near(r['training'][0]['gb_per_s'], 0.025)" "${net[@]}" sim:ranks=4,gap=2e-6,slow_node=2,slow_factor=5
 grep -q "warning: host sim-2 has a slow link: 200 Mbit/s" "$work/err" || fail "no warning: $(<"$work/err")"
 holds "r['slow_hosts'] == ['sim-3'] and r['training_sites'] == 1" "${net[@]}" sim:ranks=4,site=3,alpha_site=5e-5
 expect 0 "host sim-1 has a slow link: 250 Mbit/s" "$TALLY" train --steps 1 --comm sim:slow_node=1,slow_factor=4

@@ -168,7 +168,7 @@ PYTHON
 # after which so much is right, and before not.
 what="--data digits --model mlp:hidden=32 --threads 1 --validate 200 --epochs 4 --recipe fixed --comm sim:ranks=4,alpha=5e-5,beta=8e-9"
 race="$TALLY bench train $what --target 0.85 --look-every 4 --rounds 1"
-race="$race --compare allreduce:lr=0.05,vote:lr=2e-3,optimizer.beta=0.8,async:rate=0.05,pdadmm,vote:rate=1e-9 --json"
+race="$race --compare allreduce:lr=0.05,vote:lr=2e-3,optimizer.beta=0.8,async:rate=0.05,trainer.in_flight=1,pdadmm,vote:rate=1e-9 --json"
 $race >"$work/race" 2>"$work/err" || fail "train --target: $(cat "$work/err")"
 $race | cmp -s - "$work/race" || fail "the same race ended otherwise"
 python3 - "$work/race" "$TALLY" "$what" <<'PYTHON' || fail "--target: $(cat "$work/race")"
@@ -224,7 +224,8 @@ for exchange in allreduce:algorithm={ring,halving} vote; do # each alone: links 
     "$TALLY" bench exchange --comm sim:ranks=16,$links --sizes $((weights * (real ? 8 : 4))) --repeats 1 --json \
         --exchange $exchange 2>"$work/err" || fail "bench exchange: $(cat "$work/err")"
 done >"$work/clock"
-"$TALLY" bench train --comm sim:ranks=16,$links --data digits --compare async:consistency=async --rounds 1 --steps 12 --batch 4 \
+# RDMA costs no CPU time, as with --bare.
+"$TALLY" bench train --comm sim:ranks=16,$links,tcp=0 --data digits --compare async:consistency=async --rounds 1 --steps 12 --batch 4 \
     --trainer.flops 1e15 --json >"$work/server" 2>"$work/err" || fail "bench train: $(cat "$work/err")"
 python3 - "$work/formula" "$work/clock" "$work/server" <<'PYTHON' || fail "predict: $(cat "$work/formula" "$work/clock")"
 import json, sys

@@ -60,7 +60,7 @@ holds "r['workers'][0]['share'] > 0.6"
 lacks log "warning.*max_lead"
 on 4 "${server[@]}" --trainer.max_lead 1
 holds "r['workers'][0]['share'] < 0.3"
-on 4,node=2 "${server[@]}"
+on 4,node=2,tcp=0 "${server[@]}"
 holds "r['workers'][0]['share'] + r['workers'][1]['share'] < 0.72"
 on 2,speeds=1x0.1 "${server[@]}" --trainer.nap 0.01
 holds "r['workers'][0]['share'] > 0.8"
