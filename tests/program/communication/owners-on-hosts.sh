@@ -13,7 +13,7 @@ EXACT = {"zero": "--zero --clip 0.3", "owners": "--optimizer muon --exchange gat
 
 
 def train(ranks, per_host, flags):
-    words = f"train --threads 1 --quiet --json --comm sim:ranks={ranks},node={per_host},rendezvous=true {flags}".split()
+    words = f"train --threads 1 --quiet --json --comm sim:ranks={ranks},node={per_host},gap=2e-6,rendezvous=true {flags}".split()
     return json.loads(subprocess.run([sys.argv[1], *words], stdout=subprocess.PIPE, check=True, timeout=300).stdout)
 
 

@@ -50,8 +50,10 @@ def auto(ranks, link, flags="", flops=2e8):
 one = train(1, FAST)
 assert one["forecast"] is None
 run = auto(4, FAST)
-assert run["ranks"] == 4 and "muon" in run["auto"]["flags"] and run["test_accuracy"] > one["test_accuracy"] - 0.03
+assert run["ranks"] == 4 and run["test_accuracy"] > one["test_accuracy"] - 0.03
 near(run["auto"]["one_host_seconds"], one)
+# Muon's fewer steps pay for its orthogonalization where the matrices are small.
+assert "muon" in auto(4, FAST, "--data synthetic:features=8,classes=4,train=20000")["auto"]["flags"]
 assert auto(4, SLOW)["ranks"] == 1
 assert auto(4, f"{SLOW},node=2")["ranks"] == 2
 assert auto(4, f"{FAST},site=2,beta_site=8e-6")["auto"]["hosts"] == 2
@@ -107,7 +109,7 @@ for flags in ("--strategy async", "--pipeline 2", "--strategy pdadmm --trainer.q
 run = train(2, SLOW, "--strategy pdadmm")
 near(run["forecast"]["expected_seconds"], run)
 # A server that also computes reports many steps at once.
-run = train(8, f"{FAST},speeds=0.02x1x1x1x1x1x1x1", "--strategy async --steps 100", 2e7)
+run = train(8, f"{FAST},speeds=0.02x1x1x1x1x1x1x1", "--strategy async --steps 100", 2e6)
 near(run["forecast"]["expected_seconds"], run)
 
 # The benchmarks.

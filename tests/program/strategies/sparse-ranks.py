@@ -18,8 +18,8 @@ ROWS, FEATURES, ENTRIES = 640, 6400, 10
 DATA = "--data libsvm:train=rows.svm,test=rows.svm --validate 0 --precision float"
 MODEL = "--model mlp:sparse=true,hidden=16x4"
 FIXED = f"{DATA} {MODEL} --optimizer adam:epsilon=1e-4 --lr 0.01 --global-batch-size 60 --epochs 2"
-# SGD changes no row without a gradient, so its steps on rows equal those on the whole table.
 WHOLE_TABLE = "--penalty l2:strength=0"  # a penalty needs the gradient of every row
+# SGD changes no row without a gradient, so its steps on rows equal those on the whole table.
 SGD = f"{DATA} {MODEL} --optimizer sgd --lr 0.5 --global-batch-size 60 --epochs 2"
 # Each feature is in one row, so a batch touches a known number of them.
 DISJOINT = DATA.replace("rows.svm", "disjoint.svm")
@@ -195,7 +195,7 @@ class Rows(unittest.TestCase):
         self.assertLess(run("--resume run --comm sim:ranks=10,node=5")["test_loss"], 1.1 * expected[0]["test_loss"])
 
     def test_the_cost_model_counts_rows(self):
-        flags, net = f"{DISJOINT} --batch-size 16", "alpha=50e-6,beta=8e-8"
+        flags, net = f"{DISJOINT} --batch-size 16", "alpha=50e-6,beta=8e-8,tcp=0"  # no CPU time, as with --bare
         table = subprocess.check_output(
             [TALLY, "bench", "predict", *flags.split(), "--ranks", "4", "--compute", "1e-6", "--net", f"sim:{net}",
              "--bare"], text=True)  # as under the FLOP clock, where so short a run is not compressed
