@@ -117,7 +117,7 @@ rows = json.loads(tally(f"bench scaling {JOB} --strategy auto --hosts 4 --link 1
 assert rows[0]["auto"] is None and (rows[1]["hosts"], rows[1]["ranks"]) == (4, 1), rows
 for link in (FAST, SLOW):
     plans = json.loads(tally(f"bench predict {JOB} --trainer.flops 2e8 --comm sim:ranks=1 --strategy auto --ranks 4 "
-                             f"--net sim:{link} --bare --json").stdout)["plans"]
+                             f"--net sim:{link} --json").stdout)["plans"]
     choice = train(4, link, "--strategy auto")["auto"]
     assert all(plans[0]["auto"][key] == choice[key] for key in ("flags", "ranks")), (plans, choice)
 PYTHON

@@ -195,7 +195,7 @@ class Rows(unittest.TestCase):
         self.assertLess(run("--resume run --comm sim:ranks=10,node=5")["test_loss"], 1.1 * expected[0]["test_loss"])
 
     def test_the_cost_model_counts_rows(self):
-        flags, net = f"{DISJOINT} --batch-size 16", "alpha=50e-6,beta=8e-8,tcp=0"  # no CPU time, as with --bare
+        flags, net = f"{DISJOINT} --batch-size 16", "alpha=50e-6,beta=8e-8,gap=2e-6,tcp=0"  # no CPU time, as with --bare
         table = subprocess.check_output(
             [TALLY, "bench", "predict", *flags.split(), "--ranks", "4", "--compute", "1e-6", "--net", f"sim:{net}",
              "--bare"], text=True)  # as under the FLOP clock, where so short a run is not compressed
