@@ -63,7 +63,7 @@ int main(int argc, char **argv)
     check(!tally_comm_open(&c, "mpi:progress=thread"), "open");
     for (int i = 0; i < STRATEGIES; i++)
         check(!train(&optimizers[i], c, strategies[i], weights[i]), strategies[i]);
-    check(!exchange(&s, c, &mean), "exchange");
+    check(!exchange(&s, c, &mean) && mean, "exchange");
     check(!tally_pg_world_open(&world, c, 0, NULL, NULL), "world");
     const tally_real before = mean[0];
 
