@@ -80,7 +80,8 @@ Test(component_memory, grows_with_the_ranks_as_the_allocations_do)
 
     for (size_t i = 0; i < sizeof ranks / sizeof *ranks; i++)
         for (comparison *r = cases; r < cases + sizeof cases / sizeof *cases; r++) {
-            snprintf(spec, sizeof spec, "sim:ranks=%d", ranks[i]);
+            /* Like the plan's placeholder, distant hosts take no routes around congestion. */
+            snprintf(spec, sizeof spec, "sim:ranks=%d,alpha=0.01", ranks[i]);
             cr_assert_eq(tally_launch(spec, compare, r), TALLY_OK, "%s",
                          tally_error_sentence());
             cr_expect(
