@@ -70,7 +70,7 @@ static tally_status extract(tally_saved_schema *m, const tally_run *run,
              tally_json_text_at(options, "exchange"));
     m->order = strtoull(tally_json_text_at(description, "blocks"), NULL, 16);
     m->is_unchecked = json_object_get(description, UNCHECKED_DATA_KEY) != NULL;
-    m->skips_validation = (run->resume || run->like) &&
+    m->skips_validation = (run->resume || run->like || m->has_same_data) &&
                           json_is_false(json_object_get(description, "validates"));
     snprintf(m->shards, sizeof m->shards, "%s", tally_json_text_at(options, "shards"));
     if (!split_seed) split_seed = json_object_get(options, "seed");

@@ -169,13 +169,11 @@ void run_stop_validating(tally_run *run)
 /* Other blocks would give another order and another validation set. */
 static tally_status check_blocks(tally_run *run, const tally_saved_schema *earlier)
 {
-    if (!(run->resume || (run->like && earlier->has_same_data && earlier->holds_out)) ||
+    if (!(run->resume || (earlier->has_same_data && earlier->holds_out)) ||
         !earlier->order || earlier->order == run_internals_of(run)->order->hash)
         return TALLY_OK;
-    if (earlier->is_unchecked) {
-        run_stop_validating(run);
-        return TALLY_OK;
-    }
+    if (earlier->is_unchecked) run_stop_validating(run);
+    if (earlier->is_unchecked || !(run->resume || run->like)) return TALLY_OK;
     return TALLY_FAIL(
         MISMATCH,
         "the data has other blocks than when this run began; use the same files%s and the same TALLY_BLOCK_BYTES",

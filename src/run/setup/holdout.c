@@ -87,5 +87,7 @@ tally_status run_check_early_stop(const tally_run *run)
             OPTION,
             "--early-stop needs a validation set, which this run cannot have; use --early-stop 0");
     return TALLY_FAIL(OPTION, "--early-stop needs a validation set: add %s",
-                      run->source.overlaps ? "--data.validate 0.05" : "--validate 0.2");
+                      run->sampler.held_out  ? "--validation-data PATH"
+                      : run->source.overlaps ? "--data.validate 0.05"
+                                             : "--validate 0.2");
 }

@@ -69,12 +69,11 @@ static tally_status open_sampler(tally_run *run, const tally_saved_schema *earli
     TALLY_TRY(run_size_holdout(run));
     TALLY_TRY(tally_sampler_open(&run->sampler, run->f->source, o->seed, o->validate,
                                  o->batch * o->accumulate, run->workers));
+    if (earlier->skips_validation) run_stop_validating(run);
     TALLY_TRY(run_check_early_stop(run));
     run->sampler.anew = o->sampling == 1;
     if (!earlier->found) return TALLY_OK;
     run->sampler.apart = earlier->apart;
-    if (earlier->skips_validation && run->sampler.held_out)
-        run->sampler.validate_count = 0;
     run->planned = earlier->steps
                        ? earlier->steps
                        : earlier->epochs * tally_divide_up(run->sampler.train_count,

@@ -91,4 +91,16 @@ TALLY_BLOCK_BYTES=256 succeed train --resume blocks --steps 64 --json
 says "$stops"
 [ -z "$(field validate_loss <out)" ] || fail "a run with other blocks validates: $(<out)"
 ! grep -q '"best"' blocks/checkpoints/step-*64/manifest.json || fail "a run that does not validate has a best step"
+
+# A new run from these weights must not validate on their training rows either.
+data=$(python3 -c 'import json; print(json.load(open("blocks/manifest.json"))["options"]["data"])')
+for start in 7/runs/blocks blocks; do
+    TALLY_BLOCK_BYTES=256 succeed train --init-from $start --data "$data" --validate 0.1 --steps 1 --json
+    says "$stops"
+    [ -z "$(field validate_loss <out)" ] || fail "a run from $start validates: $(<out)"
+done
+TALLY_BLOCK_BYTES=256 "$TALLY" train --resume blocks --steps 68 --early-stop 2 2>err && fail "--early-stop is accepted"
+says "needs a validation set"
+succeed train --init-from blocks --data "$data" --validation-data 7/data/test/part-000.csv --steps 1 --json
+[ -n "$(field validate_loss <out)" ] || fail "a validation file is not used: $(<out)"
 finish
