@@ -20,9 +20,6 @@
 #include <xxhash.h>
 
 enum {
-    MAPPED_UNITS_MAX =
-        16384, /* of more, the small ones are copied: a process has 65,530 mappings */
-    COPIED_BYTES_MAX = 64 << 10,
     REQUEST_BYTES = 128 << 10 /* the kernel may cut longer requests short */
 };
 
@@ -195,25 +192,6 @@ static tally_status restore_input(void *store, size_t unit, char *at, size_t byt
 
 /* ---- mapping, under the store's lock ---- */
 
-/* Leaves the unit without data if the file is damaged. */
-static tally_status copy_file(tally_block_store *s, unit_state *u, int file)
-{
-    const unit_record *record = u->record.at;
-    char *at = tally_arena_allocate(&s->arena, record->data_bytes + STORE_ALIGNMENT, 1);
-    bool is_good = at != NULL;
-
-    if (at) at += -(uintptr_t)at % STORE_ALIGNMENT;
-    is_good = is_good &&
-              pread(file, at, record->data_bytes, 0) == (ssize_t)record->data_bytes;
-    close(file);
-    for (const block_record *r = record->block;
-         is_good && r < record->block + record->blocks; r++)
-        is_good = XXH3_64bits(at + r->offset, r->bytes) == r->checksum;
-    u->is_file = false;
-    u->data = is_good ? at : NULL;
-    return tally_arena_check(&s->arena, "the rows of small files");
-}
-
 static tally_status map_if_cached(tally_block_store *s, size_t unit)
 {
     unit_state *u = &s->unit[unit];
@@ -222,8 +200,6 @@ static tally_status map_if_cached(tally_block_store *s, size_t unit)
     if (file < 0) return TALLY_OK;
     const size_t bytes = ((const unit_record *)u->record.at)->data_bytes;
 
-    if (s->input.count > MAPPED_UNITS_MAX && bytes <= COPIED_BYTES_MAX)
-        return copy_file(s, u, file);
     u->is_file = true;
     return store_map_file(
         (file_mapping){

@@ -416,39 +416,3 @@ Test(store, extents_number_the_samples_until_the_store_is_closed)
     expect_ok(reopen());
     cr_assert(tally_source_extents(&source, TALLY_TEST, &count) == NULL);
 }
-
-static tally_status build_row(void *context, size_t unit, void **workspace,
-                              tally_unit_writer *w)
-{
-    (void)context;
-    (void)workspace;
-    return tally_unit_add_block(w, 1, &(tally_block_array){&unit, sizeof unit}, 1);
-}
-
-Test(store, very_many_small_units_take_no_mappings)
-{
-    static tally_unit many[16385];
-    char line[4400];
-    tally_cursor c = {0};
-    size_t wrong = 0, mapped = 0;
-
-    input = (tally_store_input){.kind = "test 1",
-                                .units = many,
-                                .count = sizeof many / sizeof *many,
-                                .build = build_row};
-    for (size_t i = 0; i < input.count; i++)
-        many[i].offset = i;
-    expect_ok(reopen());
-    for (size_t i = 0; i < input.count; i++) {
-        wrong += tally_store_seek(store, i, &c) != TALLY_OK;
-        tally_store_done_with(store, c.block);
-        wrong += *(const size_t *)c.array->at != i;
-    }
-    FILE *maps = fopen("/proc/self/maps", "r");
-
-    cr_assert(maps != NULL);
-    while (fgets(line, sizeof line, maps))
-        mapped += strstr(line, ".blocks") != NULL;
-    fclose(maps);
-    cr_assert(wrong == 0 && mapped == 0);
-}
