@@ -97,13 +97,6 @@ tally_status tally_mix_open_in(tally_mix *m, const char *spec,
     return TALLY_OK;
 }
 
-tally_status tally_mix_open(tally_mix *m, const char *spec, tally_comm *comm,
-                            const tally_layout *layout)
-{
-    return tally_mix_open_in(m, spec,
-                             &(tally_mix_terms){.comm = comm, .layout = layout});
-}
-
 void tally_mix_close(tally_mix *m)
 {
     if (m->ops && m->ops->close) m->ops->close(m);

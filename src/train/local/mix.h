@@ -40,12 +40,7 @@ const char *gossip_warning(const tally_mix *m);
 /* How often the run's exchange was used by the end of a step. */
 uint64_t tally_mix_rounds(const tally_mix *m, uint64_t step);
 
-/* Opens a mix from a spec such as "none". Collective. */
-tally_status tally_mix_open(tally_mix *m, const char *spec, tally_comm *comm,
-                            const tally_layout *layout);
-
-/* Opens a mix within a run, after its learner. A mix with `apart` must be opened this
- * way. */
+/* Opens a mix from a spec such as "none"; within a run, after its learner. Collective. */
 tally_status tally_mix_open_in(tally_mix *m, const char *spec,
                                const tally_mix_terms *terms);
 void tally_mix_close(tally_mix *m);

@@ -56,8 +56,9 @@ static tally_status open_without_learner(tally_comm *c, void *context)
 
     (void)context;
     expect_ok(tally_layout_add(&layout, "w", TALLY_WEIGHT, 1, (size_t[]){D}));
-    expect_fail(tally_mix_open(&m, "gossip", c, &layout), OPTION,
-                "only as part of a run");
+    expect_fail(tally_mix_open_in(&m, "gossip",
+                                  &(tally_mix_terms){.comm = c, .layout = &layout}),
+                OPTION, "only as part of a run");
     tally_mix_close(&m);
     tally_layout_close(&layout);
     return TALLY_OK;
