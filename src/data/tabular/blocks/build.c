@@ -88,18 +88,29 @@ static bool keeps(const builder *b, const tally_real *row)
            !(is_incomplete && tally_table_job_drops_rows(b->reader.job));
 }
 
+/* Empties the frame. */
+static tally_status write_block(tally_unit_writer *w, tally_frame *f)
+{
+    const size_t rows = f->count;
+    const tally_block_array cells = {f->cell, rows * f->width * sizeof *f->cell};
+
+    f->count = 0;
+    return rows ? tally_unit_add_block(w, rows, &cells, 1) : TALLY_OK;
+}
+
+/* The rows of a block do not depend on the precision, or on the columns that are dropped. */
 static tally_status write_rows(builder *b, tally_unit_writer *w)
 {
     const tally_csv_values *v = &b->reader.csv.values;
     const size_t block_rows =
-        tally_table_block_rows(b->reader.job->block_bytes, v->schema);
+        b->reader.job->block_bytes / (sizeof(float) * v->schema->count) + 1;
     tally_frame *f = v->frame;
 
     for (bool found;;) {
         const size_t missing = v->missing;
 
         TALLY_TRY(tally_unit_reader_next(&b->reader, &found));
-        if (!found) return tally_table_write_blocks(w, f, block_rows);
+        if (!found) return write_block(w, f);
         const tally_real *row = f->cell + (f->count - 1) * f->width;
 
         if (v->learns) TALLY_TRY(count_categories(b, row));
@@ -107,8 +118,7 @@ static tally_status write_rows(builder *b, tally_unit_writer *w)
             f->count--;
         else if (v->learns)
             tally_row_statistics_add(&b->statistics, row);
-        if (f->count == block_rows)
-            TALLY_TRY(tally_table_write_blocks(w, f, block_rows));
+        if (f->count == block_rows) TALLY_TRY(write_block(w, f));
     }
 }
 

@@ -1,4 +1,4 @@
-/* dense_table.c — the files and blocks of a table, for both ways of preparing it. */
+/* dense_table.c — the files of a table, and the summaries of its units. */
 
 #include "data/tabular/blocks/dense_table.h"
 
@@ -150,26 +150,6 @@ uint64_t tally_table_expansion(const char *path)
                    tally_name_ends_in(path, TALLY_TABLE_ARROW_NAMES)
                ? 4
                : 1;
-}
-
-size_t tally_table_block_rows(size_t block_bytes, const tally_schema *schema)
-{
-    return block_bytes / (sizeof(float) * schema->count) + 1;
-}
-
-tally_status tally_table_write_blocks(tally_unit_writer *w, tally_frame *f,
-                                      size_t block_rows)
-{
-    for (size_t first = 0; first < f->count; first += block_rows) {
-        const size_t rows =
-            f->count - first < block_rows ? f->count - first : block_rows;
-        const tally_block_array cells = {f->cell + first * f->width,
-                                         rows * f->width * sizeof *f->cell};
-
-        TALLY_TRY(tally_unit_add_block(w, rows, &cells, 1));
-    }
-    f->count = 0;
-    return TALLY_OK;
 }
 
 void tally_summary_take(tally_passage *from, void *to, size_t bytes)

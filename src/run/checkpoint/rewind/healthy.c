@@ -58,7 +58,7 @@ static tally_status note_loss(void *context, uint64_t step, tally_reading line)
     return TALLY_OK;
 }
 
-/* The loaded checkpoint is older than a snapshot that was restored.  Another loss has another scale. */
+/* Another loss has another scale. */
 static tally_status read_health(const tally_folder *f, settings *s, stored_health *h)
 {
     char path[TALLY_PATH_MOST];
