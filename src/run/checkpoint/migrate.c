@@ -146,7 +146,7 @@ static void migrate_table(migration *m)
     const json_int_t version = json_integer_value(json_object_get(table, "version"));
 
     m->clears_data_hash |= has_source(m, "csv") && !has(table, "input_bytes");
-    if (!table) return;
+    if (!json_is_object(table)) return;
     m->may_read_other_rows |= has(table, "input_bytes") && !has(table, "groups_files");
     if (version < 2) set(m, table, "cells", json_string("text"));
     if (version < 3) set(m, table, "unclear_dates", json_string("missing"));

@@ -103,4 +103,10 @@ TALLY_BLOCK_BYTES=256 "$TALLY" train --resume blocks --steps 68 --early-stop 2 2
 says "needs a validation set"
 succeed train --init-from blocks --data "$data" --validation-data 7/data/test/part-000.csv --steps 1 --json
 [ -n "$(field validate_loss <out)" ] || fail "a validation file is not used: $(<out)"
+
+# ---- a malformed schema is no lack of memory ----
+mkdir malformed
+echo '{"format": "tally run 1", "options": {"data": "digits"}, "schema": {"graph": {"table": 5}}}' >malformed/manifest.json
+"$TALLY" eval malformed 2>err && fail "a run without a checkpoint is evaluated"
+omits "no memory"
 finish
