@@ -21,10 +21,12 @@
 #include "model/net.h"
 #include "train/admm/driver.h"
 #include "train/learner/learner.h"
+#include "train/observer.h"
 #include "train/trainer.h"
 
 #include <math.h>
 #include <stdlib.h>
+#include <string.h>
 
 static const tally_option options[] = {
     TALLY_OPTION(CHOICE, admm_options, method, "pdadmm", "pdadmm|dladmm|mdlam|altmin",
@@ -165,6 +167,12 @@ static tally_status open_solver(admm_driver *l, tally_run *run)
     a->squared_error =
         tally_provides(&tally_net_loss(a->net)->ops->about, NULL, "squared_error");
     TALLY_TRY(deal_ranks(a, run, count));
+    if (a->groups == 1 && a->team_size > 1 && !run->like &&
+        strcmp(run->options->pipeline_shares, "none") != 0)
+        run_warn(
+            run,
+            "the speeds have no effect: each of %d ranks has all layers; use at most %zu ranks, one per layer%s",
+            a->team_size, count, a->o->groups ? ", and --trainer.groups 0" : "");
     admm_plan_growth(&l->plan, a->o, shapes, count);
     tally_span share = tally_shard(run->sampler.train_count, a->member, a->team_size);
 

@@ -54,6 +54,8 @@ unequal=("2,speeds=1x4" --strategy pdadmm --model mlp:hidden=16x16x16x16x16x16 -
 above "simulated seconds without --balance" "$(on "${unequal[@]}" | field seconds)" \
     "$(on "${unequal[@]}" --balance --output balanced | field seconds | awk '{ print $1 ? 1.3 * $1 : 1e9 }')"
 on 3 --resume balanced --steps 5 >/dev/null || fail "--balance binds the number of ranks"
+expect 0 "the speeds have no effect" "$TALLY" train --data digits --trainer admm:groups=1 --comm sim:ranks=2 \
+    --pipeline-shares 1x2 --dry-run
 
 # ---- quantize and bits change only the quantization ----
 
