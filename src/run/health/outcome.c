@@ -19,6 +19,7 @@
 #include "base/status.h"
 #include "comm/collective/blocking.h"
 #include "model/forward_gradient.h"
+#include "run/checkpoint/best.h"
 #include "run/internals.h"
 #include "train/learner/byzantine.h"
 #include "train/observer.h"
@@ -219,7 +220,10 @@ bool run_outcome_ends_collapsed(const run_outcome *o, const tally_run *run)
 static tally_status find_change(const run_outcome *o, const tally_run *run,
                                 bool *changed)
 {
-    const uint64_t mine = hash_weights(run) != o->first_hash;
+    /* Validation may have chosen the very model with which a resume began. */
+    const uint64_t mine = hash_weights(run) != o->first_hash ||
+                          (o->first_step && o->first_step < run->step &&
+                           tally_best_chosen_step(run) == o->first_step);
     TALLY_SCOPED uint64_t *all = NULL;
 
     *changed = false;

@@ -69,6 +69,9 @@ near "$(train --init-from plain "${job[@]:0:6}" --steps 1 --optimizer sgd --lr 1
 grep -qF "| $(field validate_accuracy <plain.json | awk '{ printf "%.2f", 100 * $1 }') % |" report.md ||
     fail "the report has another validation accuracy"
 
+train --resume plain/best --output again >/dev/null
+! grep "no weight has changed" said || fail "going back to the best model warns"
+
 # A resume ends with the same model, or continues from the last step.
 [[ $(train --resume plain | field final_model_xxh3) == "$(field final_model_xxh3 <plain.json)" ]] || fail "a repeated run differs"
 more=$(($(nested steps <plain.json) + 5))
