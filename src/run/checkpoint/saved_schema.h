@@ -17,6 +17,8 @@ typedef struct tally_saved_schema {
     uint64_t order;                /* in block order, the hash of its blocks; else 0 */
     bool is_unchecked;             /* it has UNCHECKED_DATA_KEY */
     bool skips_validation;         /* it has trained on rows that are now held out */
+    bool fixes_holdout;  /* it gives the initial weights, and had the same samples */
+    bool shares_holdout; /* and the new run validates on what it has held out */
     char exchange[PLAN_EXCHANGE_MAX]; /* its --exchange */
     char shards[64];                  /* its --shards */
 } tally_saved_schema;

@@ -78,7 +78,8 @@ order_facts run_order_facts(const tally_run *run, const tally_saved_schema *earl
                          .is_inherited =
                              run->resume ? earlier->found
                                          : earlier->holds_out && earlier->has_same_data,
-                         .had_blocks = earlier->order != 0};
+                         .had_blocks = earlier->order != 0,
+                         .fixes_holdout = earlier->fixes_holdout};
 }
 
 tally_status run_check_order(tally_run *run, const tally_saved_schema *earlier)
@@ -90,13 +91,14 @@ tally_status run_check_order(tally_run *run, const tally_saved_schema *earlier)
         tally_text_append(s->note, sizeof s->note, &used,
                           "%sshuffled block by block (--shards blocks)",
                           used ? "; " : "");
-    if (!run->resume || !earlier->holds_out ||
+    if (!(run->resume ? earlier->holds_out : earlier->shares_holdout) ||
         run_follows_blocks(run) == (earlier->order != 0))
         return TALLY_OK;
     return TALLY_FAIL(
         MISMATCH,
-        "with --shards %.*s the run would validate on samples that it has trained on; resume with --shards %.*s",
+        "with --shards %.*s the run would validate on samples that %s has trained on; %s --shards %.*s",
         (int)strcspn(run->options->shards, ":"), run->options->shards,
+        run->resume ? "it" : run->options->start, run->resume ? "resume with" : "use",
         (int)strcspn(earlier->shards, ":"), earlier->shards);
 }
 
@@ -173,10 +175,12 @@ static tally_status check_blocks(tally_run *run, const tally_saved_schema *earli
         !earlier->order || earlier->order == run_internals_of(run)->order->hash)
         return TALLY_OK;
     if (earlier->is_unchecked) run_stop_validating(run);
-    if (earlier->is_unchecked || !(run->resume || run->like)) return TALLY_OK;
+    if (earlier->is_unchecked || !(run->resume || run->like || earlier->shares_holdout))
+        return TALLY_OK;
     return TALLY_FAIL(
         MISMATCH,
-        "the data has other blocks than when this run began; use the same files%s and the same TALLY_BLOCK_BYTES",
+        "the data has other blocks than when %s began; use the same files%s and the same TALLY_BLOCK_BYTES",
+        earlier->shares_holdout ? run->options->start : "this run",
         run_has_private_files(run) ? " on the same hosts" : "");
 }
 

@@ -23,7 +23,7 @@ order_facts run_order_facts(const tally_run *run, const tally_saved_schema *earl
                             uint64_t max_shuffled_bytes);
 
 /* Reports an order that the plan has chosen, and refuses one that changes the held-out samples of
- * a resumed run. */
+ * the earlier run. */
 tally_status run_check_order(tally_run *run, const tally_saved_schema *earlier);
 
 /* Sets up the block order of the samples, after the sampler is opened.  Local. */

@@ -198,6 +198,33 @@ bool stored_source_has_moved(const char *stored, const char *path, tally_status 
             is_copy(earlier, path, (uint64_t)now.st_size));
 }
 
+bool stored_source_has_same_training(const char *stored, const char *spec,
+                                     tally_status *status)
+{
+    char earlier[TALLY_PATH_MOST], path[TALLY_PATH_MOST];
+
+    return tally_spec_member(&tally_source_family, stored) ==
+               tally_spec_member(&tally_source_family, spec) &&
+           read_main_path(stored, earlier) && exists(earlier, status) &&
+           read_main_path(spec, path) && stored_source_has_moved(stored, path, status);
+}
+
+/* A folder or an archive of arrays may have several splits. */
+tally_status stored_source_check_validation(const char *spec)
+{
+    char training[TALLY_PATH_MOST], path[TALLY_PATH_MOST];
+    tally_status status = TALLY_OK;
+
+    if (!read_value(spec, "validation", path) || !read_main_path(spec, training) ||
+        tally_name_is_of(path, ".npz") || is_folder(path, &status) ||
+        !is_same_file(training, path, &status))
+        return status;
+    return TALLY_FAIL(
+        OPTION,
+        "--validation-data %s is the training data; name other samples, or hold some out with --validate 0.1",
+        path);
+}
+
 /* The name of a folder says nothing about its format. */
 bool stored_source_reads(const settings *s, const char *path, bool has_hint,
                          tally_status *status)

@@ -13,6 +13,13 @@
 bool stored_source_has_moved(const char *stored, const char *path,
                              tally_status *status);
 
+/* Whether a resolved spec has the stored source, and its training path or a copy of that file. */
+bool stored_source_has_same_training(const char *stored, const char *spec,
+                                     tally_status *status);
+
+/* Returns TALLY_OPTION if the validation file of a resolved spec is its training file. */
+tally_status stored_source_check_validation(const char *spec);
+
 /* Whether the stored source reads the path, whatever its contents suggest.  has_hint: other options say what
  * kind of data it is. */
 bool stored_source_reads(const settings *s, const char *path, bool has_hint,

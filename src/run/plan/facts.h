@@ -36,6 +36,7 @@ typedef struct order_facts {
     uint64_t max_shuffled_bytes; /* the smallest limit of any rank */
     bool is_inherited;           /* an earlier run decides the order */
     bool had_blocks;             /* that run had block order */
+    bool fixes_holdout;          /* it also decides the held-out samples */
 } order_facts;
 
 /* The facts hold no pointers, so a caller can copy them and change the machine. */

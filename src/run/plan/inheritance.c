@@ -224,14 +224,21 @@ static tally_status inherit_data(tally_run *run, const json_t *description)
     const bool reads_alike = has_same_file(run->options->data, description, &looked) &&
                              is_pair_loss(run->options->loss) ==
                                  is_pair_loss(tally_json_text_at(stored, "loss"));
+    const bool splits_alike = stored_source_has_same_training(
+        tally_json_text_at(stored, "data"), run->options->data, &looked);
+    const bool is_graph =
+        tally_spec_provides(&tally_source_family, run->options->data, "graph_nodes");
     size_t before = 0, now = 0;
-    char keys[160];
+    char keys[192];
 
     TALLY_TRY(looked);
     if (tally_model_length(tally_json_text_at(stored, "model"), &before))
         tally_error_clear();
     TALLY_TRY(tally_model_length(run->options->model, &now));
-    snprintf(keys, sizeof keys, "hops features missing default_missing%s%s%s",
+    snprintf(keys, sizeof keys, "hops features missing default_missing%s%s%s%s",
+             !splits_alike ? ""
+             : is_graph    ? " validate test seed per_class"
+                           : " validate",
              reads_alike ? " encoding header separator quotes point columns ignore"
                          : "",
              !before || before == now ? " length" : "",

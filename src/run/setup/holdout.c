@@ -14,6 +14,7 @@
 #include "base/text.h"
 #include "run/config/config.h"
 #include "run/data/order.h"
+#include "run/internals.h"
 #include "run/plan/request.h"
 #include "run/setup/setup.h"
 
@@ -82,7 +83,8 @@ tally_status run_check_early_stop(const tally_run *run)
     if (!run->options->early_stop || run->sampler.validate_count || run->like ||
         !request_overrides(run, "early_stop"))
         return TALLY_OK;
-    if (run->resume || !run->f->source)
+    if (run->resume || !run->f->source ||
+        run_internals_of(run)->facts.order.fixes_holdout)
         return TALLY_FAIL(
             OPTION,
             "--early-stop needs a validation set, which this run cannot have; use --early-stop 0");

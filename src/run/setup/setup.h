@@ -31,6 +31,9 @@ tally_status run_count_classes(tally_run *run);
 tally_status run_stratify(tally_run *run, const tally_saved_schema *earlier);
 tally_status run_size_holdout(tally_run *run);
 
+/* holdout_choice.c: once the data is open, decides what a new run validates on.  Collective. */
+tally_status run_choose_holdout(tally_run *run, tally_saved_schema *earlier);
+
 /* holdout.c: once the sampler is open, refuses --early-stop without a validation set.  Local. */
 tally_status run_check_early_stop(const tally_run *run);
 

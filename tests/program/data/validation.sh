@@ -39,10 +39,12 @@ expect 0 "too few samples" "$TALLY" train --data tiny.csv --label kind "${quick[
 expect 2 "validate=1.5 is not a number of samples" classify --validate 1.5
 expect 2 "leaves none" classify --validate 0.9999
 
-# Early stopping gets a validation set, or asks for one.
+# Early stopping gets a validation set.
 expect 0 "144 validation" "$TALLY" train --data digits "${quick[@]}" --early-stop 1 --output early
 [[ -d early/best ]] || fail "no best checkpoint"
-expect 2 "early-stop needs a validation set" "$TALLY" train --data tiny.csv --label kind "${quick[@]}" --early-stop 1
+"$TALLY" train --data tiny.csv --label kind "${quick[@]}" --early-stop 1 --output few 2>said || fail "$(<said)"
+[[ $(<few/manifest.json) == *'"validate": "0.2"'* && -d few/best ]] || fail "early stopping on a tiny table"
+expect 2 "is the training data" "$TALLY" train --data tiny.csv --label kind --validation-data ./tiny.csv
 
 # train derives RMSE and R2 from the loss, eval from the predictions.
 "$TALLY" train --data table.csv --target price "${quick[@]}" --output price --json >trained 2>said || fail "$(cat said)"

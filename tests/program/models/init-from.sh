@@ -44,7 +44,8 @@ second --adapter lora:alpha=32 --quantize none --data.length 24 >/dev/null
 records rank=4,alpha=32
 records quantize=none
 records length=24
-"$TALLY" tune --init-from first "${data[@]}" --validate 2 --steps 1 --vary lr=1e-4..1e-3 --trials 1 --threads 1 >/dev/null 2>err ||
+sed s/Tom/Ann/ rows.jsonl >others.jsonl
+"$TALLY" tune --init-from first --data others.jsonl --validate 2 --steps 1 --vary lr=1e-4..1e-3 --trials 1 --threads 1 >/dev/null 2>err ||
     fail "tune: $(cat err)"
 
 # ---- DPO ----

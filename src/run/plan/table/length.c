@@ -38,8 +38,8 @@ static double hold_out(plan_job *j)
     const plan_facts *f = j->facts;
 
     if (f->held_out > 0 || f->has_validation_files) return f->held_out;
-    if (!may_overfit(j) || plan_is_given(j->settings, "validate") ||
-        f->rows < TALLY_HOLDOUT_ROWS_LEAST)
+    if (!may_overfit(j) || f->order.fixes_holdout ||
+        plan_is_given(j->settings, "validate") || f->rows < TALLY_HOLDOUT_ROWS_LEAST)
         return -1;
     recipe_set(&j->recipe, "validate",
                recipe_clamp(VALIDATION_ROWS / f->rows, MIN_VALIDATION_SHARE,
