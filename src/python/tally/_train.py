@@ -193,7 +193,8 @@ def train(X: Any = None, y: Any = None, *, ranks: int | str | None = None, regre
     """
     if _torchrun.has_launcher():
         raise TallyError("tally.train starts its own ranks: run this program without a launcher, and pass ranks=N")
-    options = _normalize(options)
+    given = options  # keeps a Model among them alive, and so its temporary folder
+    options = _normalize(given)
     if X is not None and "data" in options:
         raise TypeError("pass X or data, not both")
     X = options.pop("data", X)

@@ -29,6 +29,7 @@ class Jobs(Case):
                       class_weights=[1, 2], recompute=True, zero=False, seed=None)
         self.assertEqual(model.metrics["final_weights_xxh3"], result["final_weights_xxh3"])
         self.assertEqual(train(X, Y, init_from=model).parameters, model.parameters)
+        self.assertEqual(train(X, Y, init_from=pickle.loads(pickle.dumps(model))).parameters, model.parameters)
         del model
         self.assertEqual(os.listdir(), ["a.npz"])
 
