@@ -123,13 +123,15 @@ tally_status portable_schema(json_t *schema)
 
 tally_status portable_description(json_t *description)
 {
-    static const char *const unneeded[] = {"directory", "files",   "flags",
-                                           "commands",  "plugins", REWIND_KEY};
+    static const char *const unneeded[] = {"directory", "flags", "commands", "plugins",
+                                           REWIND_KEY};
     json_t *options = json_object_get(description, "options");
     char folder[TALLY_PATH_MOST];
 
     for (size_t i = 0; i < sizeof unneeded / sizeof *unneeded; i++)
         json_object_del(description, unneeded[i]);
+    /* The hash of the data remains, by which --init-from knows the trained samples. */
+    json_object_del(json_object_get(description, "files"), "sets");
     if (json_object_get(options, "base_hash") &&
         !tally_model_folder(tally_json_text_at(options, "model"), folder))
         model_link_add(tally_json_text_at(options, "base_hash"), folder);

@@ -119,6 +119,8 @@ static tally_status describe(const tally_inference *m, char **text)
 {
     static const char *const needed[] = {"data",  "model", "loss",     "compute",
                                          "batch", "seed",  "validate", "base_hash"};
+    /* These tell which samples the model has been trained on. */
+    static const char *const split[] = {"held_out", "blocks", "validates", "files"};
     const json_t *options = json_object_get(m->description, "options");
     json_t *labels = NULL;
 
@@ -138,9 +140,15 @@ static tally_status describe(const tally_inference *m, char **text)
     json_auto_t *json = json_pack("{s:O, s:o, s:i}", "format",
                                   json_object_get(m->description, "format"), "options",
                                   kept, TALLY_TORCH_ORDER_KEY, TALLY_TORCH_ORDER);
-    json_t *held_out = json_object_get(m->description, "held_out");
 
-    if (held_out) json_object_set(json, "held_out", held_out);
+    for (size_t i = 0; i < sizeof split / sizeof *split; i++) {
+        json_t *value = json_object_get(m->description, split[i]);
+
+        if (value) json_object_set_new(json, split[i], json_copy(value));
+    }
+    if (json_object_get(json, "blocks"))
+        json_object_set_new(kept, "shards",
+                            json_copy(json_object_get(options, "shards")));
     json_object_set_new(json, "python_labels", labels);
     TALLY_TRY(portable_description(json));
     return json ? tally_checked_json_print(json, text)

@@ -50,6 +50,10 @@ refused "--validate 40" "${table[@]}" --validate 41
 first "${table[@]}" --shards blocks
 same "${table[@]}" --seed 9 --test-data other.csv
 refused "--shards blocks" "${table[@]}" --shards iid
+"$TALLY" export first -o first.safetensors >out 2>&1 || fail "export: $(<out)"
+same --data copy.csv --label kind --init-from first.safetensors
+within 1e-6 "$("$TALLY" eval first.safetensors --split validate --json | nested loss)" "$loss" ||
+    fail "an export is evaluated on other samples"
 
 first "${table[@]}" --validate 0
 allowed "${table[@]}"
