@@ -94,11 +94,12 @@ says "$stops"
 
 # A new run from these weights must not validate on their training rows either.
 data=$(python3 -c 'import json; print(json.load(open("blocks/manifest.json"))["options"]["data"])')
-for start in 7/runs/blocks blocks; do
-    TALLY_BLOCK_BYTES=256 succeed train --init-from $start --data "$data" --validate 0.1 --steps 1 --json
-    says "$stops"
-    [ -z "$(field validate_loss <out)" ] || fail "a run from $start validates: $(<out)"
-done
+TALLY_BLOCK_BYTES=256 succeed train --init-from 7/runs/blocks --data "$data" --validate 0.1 --steps 1 --json
+says "$stops"
+[ -z "$(field validate_loss <out)" ] || fail "a run from migrated weights validates: $(<out)"
+TALLY_BLOCK_BYTES=256 succeed train --init-from blocks --data "$data" --steps 1 --json
+[ -z "$(field validate_loss <out)" ] || fail "a run from one that has stopped validating validates: $(<out)"
+TALLY_BLOCK_BYTES=256 expect 8 "blocks has trained on" "$TALLY" train --init-from blocks --data "$data" --validate 0.1
 TALLY_BLOCK_BYTES=256 "$TALLY" train --resume blocks --steps 68 --early-stop 2 2>err && fail "--early-stop is accepted"
 says "needs a validation set"
 succeed train --init-from blocks --data "$data" --validation-data 7/data/test/part-000.csv --steps 1 --json
