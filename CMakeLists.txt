@@ -68,11 +68,11 @@ include(cmake/intrinsics.cmake)
 set(mpi src/comm/transport/mpi)
 if(MPI_C_FOUND OR SKBUILD)
   set(mpi_sources src/comm/launch.c ${mpi}/library.c ${mpi}/mpi.c ${mpi}/job.c ${mpi}/state.c
-    ${mpi}/window.c ${mpi}/native.c)
+    ${mpi}/window.c ${mpi}/native.c ${mpi}/ended.c)
   list(REMOVE_ITEM sources ${mpi_sources} ${mpi}/no_library.c ${mpi}/no_job.c ${mpi}/no_native.c)
 else()
   list(REMOVE_ITEM sources ${mpi}/library.c ${mpi}/mpi.c ${mpi}/job.c ${mpi}/state.c
-    ${mpi}/window.c ${mpi}/native.c)
+    ${mpi}/window.c ${mpi}/native.c ${mpi}/ended.c)
 endif()
 
 set(gemm src/kernels/gemm)

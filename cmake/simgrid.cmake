@@ -15,7 +15,7 @@ endif()
 # that of the program.
 add_library(tally_simgrid MODULE EXCLUDE_FROM_ALL src/cli/main.c src/comm/transport/mpi/mpi.c
   src/comm/transport/mpi/job.c src/comm/transport/mpi/window.c src/comm/transport/mpi/native.c
-  src/comm/transport/mpi/state.c src/comm/transport/mpi/no_library.c
+  src/comm/transport/mpi/state.c src/comm/transport/mpi/ended.c src/comm/transport/mpi/no_library.c
   $<TARGET_OBJECTS:tally_cli_objects>)
 tally_warnings(tally_simgrid)
 add_dependencies(tally_simgrid tally_static)

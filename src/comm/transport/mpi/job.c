@@ -26,7 +26,6 @@
 #include "comm/transport/mpi/smpi.h"
 #include "kernels/machine/topology.h"
 
-#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -366,18 +365,12 @@ tally_status mpi_launch(const tally_comm_ops *ops, const void *options, tally_bo
 static int open_comms;
 static bool finalizes_at_exit;
 static mpi_state *opened;
-static atomic_bool has_ended;
-
-bool mpi_has_ended(void)
-{
-    return has_ended;
-}
 
 /* Returns when no progress thread is inside MPI any more. */
 static int note_end(MPI_Comm comm, int key, void *value, void *context)
 {
     (void)comm, (void)key, (void)value, (void)context;
-    has_ended = true;
+    mpi_set_ended();
     for (const mpi_state *s = opened; s; s = s->next_opened) {
         tally_progress_enter(&s->outer);
         tally_progress_leave(&s->outer);
@@ -470,7 +463,7 @@ void mpi_close(tally_comm *c)
         *at = s->next_opened;
         tally_progress_close(c);
     }
-    if (c->ragged && !has_ended) {
+    if (c->ragged && !mpi_has_ended()) {
         if (c->opened && finalizes_at_exit) prepare_exit(c, TALLY_OK);
         abandoned = *s;
     } else {

@@ -39,6 +39,7 @@ typedef struct mpi_state {
 
 /* Whether MPI_Finalize has begun since a program opened a communicator.  No call of MPI is allowed then. */
 bool mpi_has_ended(void);
+void mpi_set_ended(void);
 
 static inline tally_status mpi_check_running(void)
 {
