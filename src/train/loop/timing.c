@@ -161,6 +161,12 @@ static void charge_overheads(comm_timer *t)
     const sim_charges charges = sim_charges_of(t->comm);
     const double coding = charges.coding / sim_speed_of(t->comm);
 
+    if (coding > 0) {
+        const double begin = tally_now(t->comm), middle = begin + coding / 2;
+
+        tally_trace_interrupt(t->comm->trace, "encode", begin, middle);
+        tally_trace_interrupt(t->comm->trace, "decode", middle, begin + coding);
+    }
     tally_spend(t->comm, charges.coding + charges.update);
     t->encode += coding / 2;
     t->decode += coding / 2;
