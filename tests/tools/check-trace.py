@@ -101,7 +101,8 @@ class Trace:
     def check_steps(self):
         """A step holds its parts, which do not last longer than it."""
         for step in self.of("step"):
-            inside = [s for s in self.spans if s is not step and (s.rank, s.lane) == (step.rank, 0) and step.holds(s)]
+            inside = [s for s in self.spans if s is not step and (s.rank, s.lane) == (step.rank, 0) and step.holds(s)
+                      and not s.end == s.begin == step.begin]  # a wait before the step, rounded to 0 ns
             assert inside and all(s.step == step.step for s in inside), step
             assert sum(s.end - s.begin for s in inside) <= step.end - step.begin, step
             assert {"gradient", "apply"} & {s.name for s in inside}, step

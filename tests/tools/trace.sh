@@ -4,7 +4,8 @@
 . "$(dirname "$0")/../program/lib.sh"
 check="$(dirname "$0")/check-trace.py"
 
-sim="--comm sim:ranks=3"
+# On these links the ranks stay in step and messages take no CPU time, so the metrics and the spans are equal.
+sim="--comm sim:ranks=3,gap=2e-6,tcp=0"
 "$TALLY" train $small $sim --model mlp:hidden=24x24 --steps 40 --bucket 1 --checkpoint-every 20 --validate 100 --out "$work/run" --trace "$work/sim.json" >/dev/null ||
     fail "a simulated run"
 fast="--comm sim:ranks=3,alpha=1e-9,beta=1e-13"

@@ -37,7 +37,7 @@ expect 2 "between epochs" "$TALLY" tune $options --epochs 1 --vary rate=1e-3..1 
 
 # ---- more ranks are as much faster ----
 seconds() {
-    "$TALLY" tune --data digits --epochs 1 --threads 1 --comm "sim:ranks=$1" --vary rate=1e-4..1 --vary batch=16..128 --trials 32 --quiet --json | field seconds
+    "$TALLY" tune --data digits --epochs 1 --threads 1 --trainer.flops 1e9 --comm "sim:ranks=$1" --vary rate=1e-4..1 --vary batch=16..128 --trials 32 --quiet --json | field seconds
 }
 awk -v two="$(seconds 2)" -v eight="$(seconds 8)" 'BEGIN { exit !(two > 3.2 * eight) }' ||
     fail "8 ranks are not 3.2 times as fast as 2"

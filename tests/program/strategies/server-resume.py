@@ -99,7 +99,7 @@ class Server(unittest.TestCase):
         self.assertIn("beta1=0.99,", result["options"]["rule"])
 
     def test_statistics_count_remote_workers(self):
-        result, said = run(f"{DIGITS} --epochs 2 --comm sim:ranks=4")
+        result, said = run(f"{DIGITS} --epochs 2 --comm sim:ranks=4,tcp=0")
         own, *others = result["workers"]
         size = result["parameters"] * (4 if result["precision"] == "F32" else 8)
         self.assertEqual(result["bytes_pushed"], size * sum(w["pushes"] for w in others))
