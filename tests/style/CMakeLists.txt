@@ -1,5 +1,5 @@
 # Scripts that read the source: run by hand, or as `launch/test style`.
-foreach(check format layers circles headers names members capabilities exported tags torch-internals)
+foreach(check format layers circles headers names members capabilities exported tags releases torch-internals)
   tally_check(style_${check} STEP style TIER quick COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check-${check}
     ENVIRONMENT CC=${CMAKE_C_COMPILER})
 endforeach()
