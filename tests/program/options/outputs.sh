@@ -62,6 +62,12 @@ keeps target.csv predict layered new.csv -o target.csv
 echo {} >run/python-labels.json && ln -s run/python-labels.json labels
 expect 3 "needs that file" "$TALLY" report run --format markdown -o labels
 
+# A redirected stream is a regular file only behind a link.
+for command in "predict run new.csv -o" "report run --format markdown -o"; do
+    # shellcheck disable=SC2086 # several words
+    expect 3 "not a regular file" "$TALLY" $command /dev/fd/9 9>stream
+done
+
 # A run inside the data is not data.
 for output in parts/run parts/again parts parts/last; do
     "$TALLY" train --data parts --label y --steps 2 --threads 1 --output $output 2>err || fail "$output: $(<err)"

@@ -216,6 +216,9 @@ tally_status outputs_check(const char *output, const json_t *description)
     tally_status status = TALLY_OK;
 
     if (!is_regular(output) || !realpath(output, folder)) return TALLY_OK;
+    /* Outputs are renamed into place, which would replace the system's link to a redirected stream. */
+    if (matches("@(/dev/@(std*|fd/*)|/proc/*/fd/*)", output))
+        return TALLY_FAIL(FILE, "cannot write %s: it is not a regular file", output);
     TALLY_TRY(outputs_check_inputs(output, description));
     /* No output has these formats, and a run does not record its run file or the modules of its plug-ins. */
     if (tally_name_ends_in(folder, ".ini .py .so .jinja"))
