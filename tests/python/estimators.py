@@ -95,6 +95,16 @@ class Copies(unittest.TestCase):
         self.assertRaisesRegex(FileExistsError, "cannot write input.csv: the run reads", model.save, "input.csv")
         self.assertEqual(Path("input.csv").read_text(), text)
 
+    def test_save_updates_a_saved_model(self):
+        first = tally.train(X, IS_HIGH, output="run", **QUICK)
+        first.save("m.safetensors")
+        tally.load("m.safetensors").save("m.safetensors")
+        model = tally.train(X, IS_HIGH, init_from="m.safetensors", **QUICK)
+        model.save("m.safetensors")
+        np.testing.assert_array_equal(tally.load("m.safetensors").predict(X), model.predict(X))
+        for path in Path("run/checkpoints").glob("*/*.safetensors"):
+            self.assertRaises(FileExistsError, first.save, path)
+
     def test_a_pickle_needs_no_particular_numpy(self):
         fitted = TallyClassifier(**QUICK).fit(FRAME, WORDS)
         stored = pickle.dumps(fitted)

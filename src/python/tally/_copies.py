@@ -77,12 +77,25 @@ def write(model: Model, folder: Path) -> Path:
     return path
 
 
+def _is_saved_model(path: Path) -> bool:
+    """Whether it is an export, as opposed to data, a published model or a file of a checkpoint."""
+    with path.open("rb") as file:
+        head = file.read(9)
+    try:
+        has_header = head[8:] == b"{" and int.from_bytes(head[:8], "little") < path.stat().st_size
+        return has_header and bool(_labels.description(path))
+    except ValueError:
+        return False
+
+
 def save(model: Model, path: Path) -> None:
     if path.is_dir():
         raise FileExistsError(f"{path} is a folder; save replaces only a file")
     with tempfile.TemporaryDirectory(prefix=".tally-", dir=path.parent) as folder:
         link = Path(folder, "model.safetensors")
-        if path.exists():  # the export follows the link to check its output, and then replaces only the link
+        # The export follows the link to check its output, and then replaces only the link.  A saved model may be
+        # updated, also by one that was loaded or trained from it.
+        if path.is_file() and not _is_saved_model(path):
             link.symlink_to(path.absolute())
         try:
             copy = write(model, Path(folder))
