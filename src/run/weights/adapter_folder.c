@@ -4,14 +4,14 @@
 
 #include "base/declaration.h"
 #include "base/option.h"
+#include "base/status.h"
 #include "base/system/directory.h"
 #include "data/json.h"
 #include "data/text/tokenizer/settings.h"
 #include "model/tuning/adapter.h"
+#include "model/weights/weight_files.h"
+#include "run/resume/model_links.h"
 #include "run/weights/hub.h"
-
-#include <stdlib.h>
-#include <string.h>
 
 static const char config_name[] = "adapter_config.json";
 
@@ -46,19 +46,19 @@ tally_status tally_adapter_folder(const char *spec, char folder[TALLY_PATH_MOST]
     return status;
 }
 
-/* A relative path is meant from the directory of the export, which is usually above the adapter. */
-static bool find_above(const char *folder, const char *base, char dir[TALLY_PATH_MOST])
+/* An adapter that Tally has exported has the hash of its base model. */
+static void follow_link(const char *folder, char base[TALLY_PATH_MOST])
 {
-    char above[TALLY_PATH_MOST];
+    char path[TALLY_PATH_MOST];
+    tally_weight_files w = {0};
 
-    if (!*base || *base == '/' || tally_file_exists(base) || !realpath(folder, above))
-        return false;
-    for (char *slash; (slash = strrchr(above, '/'));) {
-        *slash = '\0';
-        if (!tally_path(dir, "%s/%s", above, base) && tally_pretrained_is_folder(dir))
-            return true;
-    }
-    return false;
+    if (tally_path(path, "%s/adapter_model.safetensors", folder) ||
+        tally_weight_files_read(&w, path))
+        tally_error_clear();
+    else
+        model_link_follow(tally_safetensors_metadata(&w.files->tensors, "base_hash"),
+                          base);
+    tally_weight_files_close(&w);
 }
 
 tally_status tally_adapter_find_base(const char *folder, char dir[TALLY_PATH_MOST])
@@ -74,9 +74,9 @@ tally_status tally_adapter_find_base(const char *folder, char dir[TALLY_PATH_MOS
     if (!config)
         return TALLY_FAIL(FORMAT, "%s:%d: invalid JSON: %s", path, error.line,
                           error.text);
-    if (!*revision && find_above(folder, base, dir)) return TALLY_OK;
     if (tally_file_exists(base)) revision = "";
     TALLY_TRY(tally_path(path, "%s%s%s", base, *revision ? "@" : "", revision));
+    if (!*revision) follow_link(folder, path);
     TALLY_TRY(tally_hub_find(path, dir));
     if (*base && tally_file_exists(dir)) return TALLY_OK;
     return TALLY_FAIL(

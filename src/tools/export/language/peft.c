@@ -7,10 +7,13 @@
 #include "base/allocation.h"
 #include "model/tuning/patterns.h"
 #include "model/tuning/tuning.h"
+#include "run/resume/model_links.h"
+#include "run/weights/base_model.h"
 #include "run/weights/hub.h"
 #include "run/weights/portable_paths.h"
 #include "tools/export/language/language_model.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
 typedef struct adapter_tensors {
@@ -85,15 +88,18 @@ static void list_factors(const language_model *lm, adapter_tensors *a)
 static tally_status write_weights(const language_model *lm, const adapter_tensors *a,
                                   const char *folder)
 {
-    char path[TALLY_PATH_MOST];
+    char path[TALLY_PATH_MOST], hash[TALLY_BASE_HASH_MOST];
     tally_file file = {0};
 
+    snprintf(hash, sizeof hash, "%016" PRIx64, tally_pretrained_hash(lm->hf));
+    model_link_add(hash, lm->hf->dir);
     TALLY_TRY(tally_path(path, "%s/adapter_model.safetensors", folder));
     tally_status status = tally_file_create(&file, path);
 
     if (!status)
-        status = tally_safetensors_write(&file, a->arrays, a->count,
-                                         (const char *[]){"format", "pt", NULL});
+        status = tally_safetensors_write(
+            &file, a->arrays, a->count,
+            (const char *[]){"format", "pt", "base_hash", hash, NULL});
     for (const tally_pretrained_tensor *t = a->whole;
          !status && t < a->whole + a->whole_count; t++)
         status = language_model_write(
