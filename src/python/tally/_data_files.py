@@ -87,7 +87,7 @@ class Samples:
             raise TypeError(f"X has dtype {array.dtype}; expected real numbers")
 
 
-def _schema(run: str | None) -> Any:
+def stored_schema(run: str | None) -> Any:
     try:
         return Model(run)._schema if run else {}
     except TallyError:  # it has no checkpoint, or the command reports it
@@ -97,7 +97,7 @@ def _schema(run: str | None) -> Any:
 def _write_columns(path: Path, columns: dict[str, Any], count: int, declares_types: bool, classes: str | None,
                    resumed: str | None) -> None:
     """The column named `classes` is declared as categories, so that integers are not taken for counts."""
-    typed = [_columns.convert_for(lambda: _schema(resumed), name, c) for name, c in columns.items()]
+    typed = [_columns.convert_for(lambda: stored_schema(resumed), name, c) for name, c in columns.items()]
     typed = [replace(c, declared=_columns.AS_CATEGORY) if name == classes else c for name, c in zip(columns, typed)]
     if not declares_types:
         typed = [replace(c, declared=_columns.UNDECLARED) if c.declared == _columns.AS_STRING else c for c in typed]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import json
 import os
 import re
 import sys
@@ -15,8 +16,8 @@ from typing import Any
 
 import numpy as np
 
-from tally import _copies, _history, _job, _torchrun, _unused
-from tally._data_files import DataFiles, Samples
+from tally import _copies, _history, _job, _torchrun
+from tally._data_files import DataFiles, stored_schema
 from tally._inference import Model
 from tally._library import TallyError
 
@@ -133,24 +134,41 @@ def _manifest(run: Path) -> bytes | None:
     return (run / "manifest.json").read_bytes() if (run / "manifest.json").is_file() else None
 
 
-def _dropped_columns(x: Any, y: Any, regression: bool | None, is_label: bool, options: Mapping[str, Any]) -> set[str]:
-    """Those that the library would drop from a table, such as identifiers and free text."""
-    if Samples(x).format != "table" or not _unused.reads_table(options):
-        return set()
-    given = {name: value for name, value in options.items()
-             if name.startswith("data.") or name in ("label", "target", "validate", "seed", "task")}
+def _dropped_columns(options: Mapping[str, Any]) -> dict[str, str]:
+    """Why the library drops columns of the written table, such as identifiers, from one step in a temporary folder."""
+    model = str(options.get("model", ""))
+    is_pretrained = model.startswith("pretrained") or os.path.isdir(model) or ("/" in model and ":" not in model)
+    continues = "init_from" in options
+    if (is_pretrained or not str(options["data"]).endswith(".columns")
+            or (continues and "columns" not in stored_schema(options["init_from"]))):
+        return {}
+    needed = "data", "label", "target", "validate", "seed", "task", "init_from", "model" if continues else ""
+    given = {name: value for name, value in options.items() if name.partition(".")[0] in needed}
+    with tempfile.TemporaryDirectory(prefix="tally-") as folder:
+        step = {**({} if continues else {"model": "softmax"}), "output": folder, "steps": 1, "comm": "sim:ranks=1"}
+        try:
+            _job.run(_command(None, {**given, **step}), is_muted=True)
+        except TallyError:  # the run itself reports it
+            return {}
+        schema = json.loads(Path(folder, "manifest.json").read_text()).get("schema", {})
+    return {c["name"]: c["ignored"] for k, c in enumerate(schema.get("columns", []))
+            if "ignored" in c and k != schema.get("at")}
 
-    def command(folder: Path) -> list[str]:
-        with warnings.catch_warnings():
-            warnings.simplefilter("ignore")  # the run itself gives them
-            data = DataFiles(folder).write(x, y, regression, is_label, given)
-        return _command(None, {**data, "output": folder, "model": "softmax", "steps": 1, "comm": "sim:ranks=1"})
 
-    dropped = _unused.dropped(command)
+def _omit_dropped_columns(files: DataFiles, options: Mapping[str, Any]) -> bool:
+    """Whether the files had values that the run does not use, and have therefore been removed."""
+    try:
+        dropped = {name: why for name, why in _dropped_columns(options).items() if name not in files.omitted}
+    except BaseException:
+        files.remove()
+        raise
+    if dropped:
+        files.remove()
+        files.omitted.update(dropped)
     if dropped and not options.get("quiet"):
         print("the copy of the data has no values of", ", ".join(f"{name} ({why})" for name, why in dropped.items()),
               file=sys.stderr)
-    return set(dropped)
+    return bool(dropped)
 
 
 def _name_kept_run(run: Path, error: BaseException) -> None:
@@ -231,9 +249,11 @@ def train(X: Any = None, y: Any = None, *, ranks: int | str | None = None, regre
     files, manifest = DataFiles(run), _manifest(run)
     try:
         if is_in_memory:
-            if not is_temporary and "resume" not in options:
-                files.omitted = _dropped_columns(X, y, regression, is_label, options)
-            options = files.write(X, y, regression, is_label, options)
+            given, options = options, files.write(X, y, regression, is_label, options)
+            if not is_temporary and "resume" not in options and _omit_dropped_columns(files, options):
+                with warnings.catch_warnings():
+                    warnings.simplefilter("ignore")  # they have been given
+                    options = files.write(X, y, regression, is_label, given)
         metrics = _job.run(_command(ranks, {**options, **start}), explain=files.explain)
         metrics["options"] = {name: _ABSOLUTE_FOLDER.sub(r"\1.../", value) for name, value in metrics["options"].items()}
         model = Model(run)

@@ -8,6 +8,7 @@ import shutil
 import signal
 import subprocess
 import sys
+import tempfile
 import time
 from pathlib import Path
 from unittest import mock
@@ -108,6 +109,8 @@ class Jobs(Case):
             model = train(frame, "y", resume=run, steps=4, **options)
             self.assertFalse([path for path in run.rglob("*") if path.is_file() and b"SECRET" in path.read_bytes()])
             np.testing.assert_array_equal(model.predict(frame), train(frame, "y", steps=4, **options).predict(frame))
+        train(frame, "y", init_from=model, output="tuned", steps=2)
+        self.assertNotIn(b"SECRET", b"".join(path.read_bytes() for path in Path("tuned/data").iterdir()))
         train(np.c_[X, np.full(200, 1234.5)], Y, data__ignore=4, output="matrix", steps=2)
         np.testing.assert_array_equal(np.load(next(Path("matrix/data").iterdir()))["x"], np.c_[X, np.zeros(200)])
         os.chdir("matrix")
@@ -131,7 +134,11 @@ class Jobs(Case):
                 self.command(f"export {self.folder}/run -o {words}")
             for path in filter(Path.is_file, Path("out").rglob("*")):
                 self.assertNotIn(self.folder.name.encode(), path.read_bytes(), path)
+            moved = tempfile.mkdtemp()
+            self.addCleanup(shutil.rmtree, moved)
+            shutil.copytree("out/peft", moved, dirs_exist_ok=True)
             os.chdir("out/hf")
+            self.assertEqual(tally.load(moved).generate("Tom", tokens=3), model.generate("Tom", tokens=3))
             self.command("eval ../own.safetensors --data ../../a.jsonl")
             for copy in tally.load("../saved"), tally.load("../peft"), pickle.loads(Path("../pickle").read_bytes()):
                 self.assertEqual(copy.generate("Tom", tokens=3), model.generate("Tom", tokens=3))
