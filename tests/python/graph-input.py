@@ -227,7 +227,8 @@ class Graphs(unittest.TestCase):
         weights(f"{TABLES} --output written")
         words, columns = "written --data graph:file=nodes.csv,edges=edges.csv", ["row", "predicted_kind", "probability"]
         self.assertEqual(list(predict(words)), [*columns, "node"])
-        self.assertEqual(list(json.loads(output(f"predict {words} --format jsonl").split()[0])), [*columns, "node"])
+        self.assertEqual(list(json.loads(output(f"predict {words} --format jsonl").split()[0])),
+                         ["row", "node", *columns[1:]])
         for name in "nodes.csv", "./edges.csv":
             refused = run(f"predict written -o {name}")
             self.assertEqual((refused.returncode, "the run reads" in refused.stderr), (3, True))
