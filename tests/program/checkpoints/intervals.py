@@ -21,6 +21,7 @@ GOLDEN = os.path.abspath(f"{os.path.dirname(__file__)}/../../golden")
 MPIEXEC = shlex.split(os.environ.get("MPIEXEC", ""))
 TRAIN = [TALLY, "train", "--threads", "1", "--json"]
 STEPS = 36
+FAST_FLOPS = 1e7
 DIGITS = "--data digits --model mlp:hidden=8 --validate 200"
 ROWS = f"{DIGITS} --batch-size 4"
 SERVER = f"{ROWS} --trainer server --consistency"
@@ -56,13 +57,19 @@ def train(flags):
     return json.loads(done.stdout), done.stderr
 
 
-train_once = functools.cache(train)
+@functools.cache
+def train_fast(job):
+    """At this rate, FLOPs outweigh the simulator's other costs."""
+    return train(f"{job} --trainer.flops {FAST_FLOPS}")[0]
+
+
+def has_flops(fast):
+    return fast["seconds"] > 0.015
 
 
 def minute_steps(fast):
     """What to append to the network of that run.  A game declares no FLOPs, so it gets a latency."""
-    flops = 1e11 * fast["seconds"] / STEPS / 65
-    return f" --trainer.flops {flops}" if flops else ",alpha=65"
+    return f" --trainer.flops {FAST_FLOPS * fast['seconds'] / STEPS / 65}" if has_flops(fast) else ",alpha=65"
 
 
 def series(folder, name):
@@ -105,9 +112,9 @@ class Intervals(InFolder):
         for name, (ranks, flags, is_exact) in TRAINERS.items():
             with self.subTest(name):
                 job = f"{flags} --steps {STEPS} {network(ranks, name)}"
-                fast, _ = train_once(job)
+                fast = train_fast(job)
                 slow, _ = train(f"{job}{minute_steps(fast)} --output {name}")
-                if fast["seconds"]:  # with a latency, checkpoints are slow too, and therefore rare
+                if has_flops(fast):  # with a latency, checkpoints are slow too, and therefore rare
                     seconds = [series(name, "train/seconds")[step] for step in series(name, "checkpoint/seconds")]
                     self.assertLess(longest_gap(seconds), 12 * 60)
                     self.assertLessEqual(len(seconds), 5)
@@ -212,7 +219,7 @@ class WithoutOutput(InFolder):
         for name, (ranks, flags, is_exact) in TRAINERS.items():
             with self.subTest(name):
                 job = f"{flags} --steps {STEPS} {network(ranks, name)}"
-                fast, _ = train_once(job)
+                fast = train_fast(job)
                 slow, said = train(f"{job}{minute_steps(fast)} --keep 9 --quiet")
                 folders.append(self.folder(said))
                 first, *_, last = saved(folders[-1])
@@ -282,7 +289,7 @@ class SlowHosts(InFolder):
         for name, (ranks, flags, is_exact) in TRAINERS.items():
             with self.subTest(name):
                 job = f"{flags.replace('--validate 200', '--validate 1300')} --steps {STEPS} {network(ranks, name)}"
-                fast, _ = train_once(job)
+                fast = train_fast(job)
                 naps = [" --trainer.nap 60"] * (name in ("allreduce", "bsp", "row_server", "hogwild"))
                 for i, slowly in enumerate([minute_steps(fast), *naps]):
                     slow, _ = train(f"{job},eval_seconds=6{slowly} --output {name}{i}")
@@ -307,7 +314,7 @@ class SlowHosts(InFolder):
     def assert_workers_evaluate(self, flags, keys=""):
         """They get the weights only if the evaluation is long, and the scores stay."""
         job = f"{flags} --trainer server --consistency bsp --comm sim:ranks=5"
-        fast, _ = train_once(job)
+        fast = train_fast(job)
         slow, _ = train(f"{job},eval_seconds=3{keys} --trainer.flops 1e3")
         for key in "validate_loss", "test_loss":
             self.assertAlmostEqual(slow[key] / fast[key], 1, delta=1e-6, msg=key)
