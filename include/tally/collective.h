@@ -48,11 +48,7 @@ typedef struct tally_sum {
     tally_real *scratch; /* owned */
     size_t scratch_each; /* values of it that one move has */
 
-    union {
-        struct tally_shm *shm;               /* the comm's; NULL by messages */
-        struct tally_house_ring *house_ring; /* owned: where ranks share processes */
-    };
-
+    struct tally_shm *shm; /* the comm's; NULL by messages */
     int tag, depth;
     int phase, started; /* moves [phase, started) are under way; -1: none was yet */
     tally_request requests[2 * TALLY_SUM_DEPTH];

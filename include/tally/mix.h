@@ -88,6 +88,9 @@ struct tally_mix {
 
 TALLY_API tally_status tally_register_mix(const tally_mix_ops *ops);
 
+/* Calls ops->mix if there is one. Collective. */
+TALLY_API tally_status tally_mix_weights(tally_mix *m, uint64_t step, tally_real *w);
+
 #ifdef __cplusplus
 }
 #endif

@@ -36,6 +36,10 @@ typedef struct tally_prox {
 
 TALLY_API tally_status tally_register_prox(const tally_prox_ops *ops);
 
+/* Over all tensors that decay; p must have ops.  w: layout->length values.  Local. */
+TALLY_API void tally_prox_apply(const tally_prox *p, const tally_layout *layout,
+                                double rate, tally_real *w);
+
 #ifdef __cplusplus
 }
 #endif

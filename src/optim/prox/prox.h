@@ -23,8 +23,4 @@ double tally_prox_norm(size_t count, size_t stride, const tally_real *w);
 tally_status tally_prox_open(tally_prox *p, const char *spec);
 void tally_prox_close(tally_prox *p);
 
-/* Over all tensors that decay; p must have ops.  w: layout->length values.  Local. */
-void tally_prox_apply(const tally_prox *p, const tally_layout *layout, double rate,
-                      tally_real *w);
-
 #endif

@@ -48,9 +48,6 @@ void tally_mix_close(tally_mix *m);
 /* Returns ops->apart, or false if the mix is not open. Local. */
 bool tally_mix_apart(const tally_mix *m);
 
-/* Calls ops->mix if there is one. Collective. */
-tally_status tally_mix_weights(tally_mix *m, uint64_t step, tally_real *w);
-
 /* Calls ops->differs; false if there is none or the mix is not open. Local. */
 bool tally_mix_differs(const tally_mix *m, uint64_t step);
 
