@@ -7,6 +7,8 @@
 
 #include "tally/status.h"
 
+#include <stdint.h>
+
 /* Owns allocations that have one lifetime.  A failure is remembered, so that a function
  * can make all its allocations and then check once.  Starts as {0}. */
 typedef struct tally_arena {
@@ -47,5 +49,9 @@ void tally_release_freed_memory(void);
  *     TALLY_SCOPED_ARENA arena = {0}; */
 #define TALLY_SCOPED       __attribute__((cleanup(tally_free_at)))
 #define TALLY_SCOPED_ARENA __attribute__((cleanup(tally_arena_free))) tally_arena
+
+/* The bytes that this thread has got from tally_allocate, and so from arenas and states, since
+ * it began.  Freeing does not lower it. */
+uint64_t tally_allocated_bytes(void);
 
 #endif

@@ -3,8 +3,8 @@
 #include "tally/option.h"
 
 #include "base/aliases.h"
-#include "base/cause.h"
 #include "base/spec/registered.h"
+#include "base/status.h"
 #include "base/text.h"
 
 #include <stdio.h>

@@ -10,7 +10,7 @@
 #include "base/file.h"
 
 #include "base/allocation.h"
-#include "base/cause.h"
+#include "base/status.h"
 #include "base/system/memory.h"
 #include "base/system/space.h"
 

@@ -2,9 +2,9 @@
 
 #include "tally/layout.h"
 
-#include "base/allocation_count.h"
-#include "base/cause.h"
+#include "base/allocation.h"
 #include "base/scalar.h"
+#include "base/status.h"
 #include "base/system/memory.h"
 
 #include <assert.h>

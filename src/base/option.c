@@ -6,9 +6,9 @@
 #include "base/option.h"
 
 #include "base/aliases.h"
-#include "base/cause.h"
 #include "base/mirror.h"
 #include "base/spec/pairs.h"
+#include "base/status.h"
 #include "base/text.h"
 
 #include <math.h>

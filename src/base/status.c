@@ -2,7 +2,6 @@
 
 #include "base/status.h"
 
-#include "base/cause.h"
 #include "base/printable.h"
 
 #include <errno.h>

@@ -2,8 +2,8 @@
 
 #include "base/writable.h"
 
-#include "base/cause.h"
 #include "base/file.h"
+#include "base/status.h"
 
 #include <errno.h>
 #include <libgen.h>

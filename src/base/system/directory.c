@@ -6,7 +6,6 @@
 
 #include "base/system/directory.h"
 
-#include "base/cause.h"
 #include "base/status.h"
 
 #include <dirent.h>

@@ -17,9 +17,9 @@
 
 #include "base/system/lock_file.h"
 
-#include "base/cause.h"
 #include "base/file.h"
 #include "base/scalar.h"
+#include "base/status.h"
 #include "base/system/liveness.h"
 #include "base/system/thread.h"
 

@@ -12,9 +12,9 @@
 
 #include "base/system/memory.h"
 
-#include "base/cause.h"
 #include "base/digits.h"
 #include "base/scalar.h"
+#include "base/status.h"
 #include "base/system/cgroup.h"
 #include "base/system/resident.h"
 

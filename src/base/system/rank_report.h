@@ -18,7 +18,7 @@ typedef enum tally_rank_event {
     RANK_EXITED = 'e',
     RANK_TRAINING = 't', /* from now on it has work to save */
     RANK_ABORTED = 'a',  /* it ends all ranks */
-    RANK_EXCLUDED = 'x', /* its failure detector ends it */
+    RANK_EXCLUDED = 'x', /* the watchdog ends it */
     RANK_RECOVERED = 'r' /* the run goes on without a process */
 } tally_rank_event;
 

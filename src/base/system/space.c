@@ -4,7 +4,6 @@
 
 #include "base/system/space.h"
 
-#include "base/cause.h"
 #include "base/file.h"
 #include "base/status.h"
 

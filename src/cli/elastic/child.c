@@ -2,7 +2,7 @@
 
 #include "cli/elastic/child.h"
 
-#include "base/cause.h"
+#include "base/status.h"
 
 #include <dirent.h>
 #include <errno.h>

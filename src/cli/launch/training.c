@@ -2,8 +2,8 @@
 
 #include "cli/launch/training.h"
 
-#include "base/cause.h"
 #include "base/spec/pairs.h"
+#include "base/status.h"
 #include "comm/network.h"
 #include "run/auto/options.h"
 #include "run/checkpoint/rewind/outputs.h"

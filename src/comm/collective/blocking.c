@@ -10,7 +10,7 @@
 #include "comm/collective/blocking.h"
 
 #include "base/allocation.h"
-#include "base/cause.h"
+#include "base/status.h"
 #include "comm/collective/records/delta.h"
 #include "comm/collective/records/fold.h"
 #include "comm/comm.h"

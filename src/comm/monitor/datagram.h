@@ -1,6 +1,6 @@
 /* datagram.h — authenticated UDP datagrams between the processes of a job.
  *
- * They serve the threads that must not depend on MPI: the failure detector and the stall
+ * They serve the threads that must not depend on MPI: the heartbeats and the stall
  * diagnosis.  Datagrams may be lost.  One thread at a time uses a channel. */
 
 #ifndef TALLY_COMM_DATAGRAM_H

@@ -9,8 +9,8 @@
 
 #include "data/blocks/cache.h"
 
-#include "base/cause.h"
 #include "base/digits.h"
+#include "base/status.h"
 #include "base/system/space.h"
 #include "base/text.h"
 #include "data/compare.h"

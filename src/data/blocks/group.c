@@ -4,7 +4,7 @@
 
 #include "tally/layout.h"
 
-#include "base/cause.h"
+#include "base/status.h"
 #include "data/blocks/cache.h"
 #include "data/blocks/replay.h"
 

@@ -14,7 +14,7 @@
 
 #include "data/blocks/mappings.h"
 
-#include "base/cause.h"
+#include "base/status.h"
 
 #include <errno.h>
 #include <string.h>

@@ -8,7 +8,7 @@
  * So do hosts whose copies have other bytes.  The run then compares the samples, which may still
  * be equal, as in two archives of one file. */
 
-#include "base/cause.h"
+#include "base/status.h"
 #include "base/system/memory.h"
 #include "data/blocks/hosts.h"
 #include "data/blocks/internal.h"

@@ -15,8 +15,8 @@
 
 #include "data/graph/graph.h"
 
-#include "base/cause.h"
 #include "base/option.h"
+#include "base/status.h"
 #include "base/system/memory.h"
 #include "base/text.h"
 #include "data/graph/feature_trial.h"

@@ -10,8 +10,8 @@
 
 #include "data/image/cifar.h"
 
-#include "base/cause.h"
 #include "base/file.h"
+#include "base/status.h"
 #include "base/system/mapped_files.h"
 
 #include <errno.h>

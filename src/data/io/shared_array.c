@@ -6,7 +6,7 @@
 
 #include "data/io/shared_array.h"
 
-#include "base/cause.h"
+#include "base/status.h"
 
 #include <errno.h>
 #include <fcntl.h>

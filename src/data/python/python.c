@@ -6,8 +6,8 @@
 #include "data/python/python.h"
 
 #include "base/allocation.h"
-#include "base/cause.h"
 #include "base/file.h"
+#include "base/status.h"
 #include "data/io/file.h"
 #include "data/json.h"
 

@@ -8,7 +8,7 @@
 #include "data/tabular/labels.h"
 
 #include "base/allocation.h"
-#include "base/cause.h"
+#include "base/status.h"
 #include "data/tabular/csv/cells.h"
 #include "data/unicode/unicode.h"
 

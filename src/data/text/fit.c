@@ -3,10 +3,10 @@
  * Such a source declares "provides tokens", and has the option `length`.  The option for
  * the folder is `tokenizer`, or `pretrained` for a text, where that name chooses a kind. */
 
-#include "base/cause.h"
 #include "base/declaration.h"
 #include "base/file.h"
 #include "base/option.h"
+#include "base/status.h"
 #include "base/text.h"
 #include "data/source.h"
 #include "data/text/text.h"

@@ -2,7 +2,7 @@
 
 #include "data/units/lines.h"
 
-#include "base/cause.h"
+#include "base/status.h"
 
 #include <ctype.h>
 #include <stdio.h>

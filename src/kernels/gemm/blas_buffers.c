@@ -6,8 +6,8 @@
 
 #include "kernels/gemm/blas_buffers.h"
 
-#include "base/cause.h"
 #include "base/digits.h"
+#include "base/status.h"
 #include "base/system/memory.h"
 #include "base/text.h"
 #include "kernels/gemm/blas_threads.h"

@@ -9,7 +9,7 @@
 #include "model/weights/weight_files.h"
 
 #include "base/allocation.h"
-#include "base/cause.h"
+#include "base/status.h"
 #include "base/system/mapped_files.h"
 
 #include <errno.h>

@@ -10,8 +10,8 @@
 
 #include "optim/estimator/table.h"
 
-#include "base/cause.h"
 #include "base/digits.h"
+#include "base/status.h"
 #include "optim/estimator/passes.h"
 
 #include <string.h>

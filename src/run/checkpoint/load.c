@@ -16,7 +16,7 @@
  * Nothing of the run changes before all ranks know that all of it will. */
 
 #include "base/allocation.h"
-#include "base/cause.h"
+#include "base/status.h"
 #include "base/system/directory.h"
 #include "comm/collective/butterfly/merge.h"
 #include "comm/collective/reduce.h"

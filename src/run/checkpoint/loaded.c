@@ -6,7 +6,7 @@
 
 #include "run/checkpoint/loaded.h"
 
-#include "base/cause.h"
+#include "base/status.h"
 #include "base/system/mapped_files.h"
 #include "base/text.h"
 #include "comm/collective/reduce.h"

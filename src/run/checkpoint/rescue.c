@@ -6,7 +6,6 @@
 
 #include "run/checkpoint/rescue.h"
 
-#include "base/cause.h"
 #include "base/file.h"
 #include "base/status.h"
 #include "data/messages/advice.h"

@@ -5,7 +5,7 @@
  * Values are text, as a user would type them, so that reading is tally_run_set and a
  * number loses no digit. */
 
-#include "base/cause.h"
+#include "base/status.h"
 #include "base/text.h"
 #include "run/config/precedence.h"
 

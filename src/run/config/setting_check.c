@@ -2,8 +2,8 @@
 
 #include "tally/probe.h"
 
-#include "base/cause.h"
 #include "base/option.h"
+#include "base/status.h"
 #include "base/text.h"
 #include "data/augment/augment.h"
 #include "data/holdout.h"

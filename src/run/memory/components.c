@@ -14,7 +14,6 @@
 #include "run/memory/components.h"
 
 #include "base/allocation.h"
-#include "base/allocation_count.h"
 #include "base/declaration.h"
 #include "base/scalar.h"
 #include "comm/nodes.h"

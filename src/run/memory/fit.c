@@ -3,9 +3,9 @@
 
 #include "run/memory/fit.h"
 
-#include "base/cause.h"
 #include "base/digits.h"
 #include "base/scalar.h"
+#include "base/status.h"
 #include "base/system/memory.h"
 #include "run/config/config.h"
 #include "run/memory/advice.h"

@@ -11,8 +11,8 @@
 
 #include "run/metrics/chrome.h"
 
-#include "base/cause.h"
 #include "base/printable.h"
+#include "base/status.h"
 
 #include <errno.h>
 #include <math.h>

@@ -11,8 +11,8 @@
 #include "run/metrics/metrics.h"
 
 #include "base/allocation.h"
-#include "base/cause.h"
 #include "base/file.h"
+#include "base/status.h"
 #include "base/strbuf.h"
 #include "base/system/space.h"
 #include "base/text.h"

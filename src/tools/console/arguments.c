@@ -9,10 +9,10 @@
 
 #include "tools/console/arguments.h"
 
-#include "base/cause.h"
 #include "base/file.h"
 #include "base/option.h"
 #include "base/spec/pairs.h"
+#include "base/status.h"
 #include "base/text.h"
 #include "data/io/stream.h"
 #include "run/checkpoint/rewind/outputs.h"

@@ -12,7 +12,7 @@
 
 #include "tally/collective.h"
 
-#include "base/cause.h"
+#include "base/status.h"
 #include "base/system/memory.h"
 #include "comm/transport/mpi/launcher.h"
 #include "comm/transport/sim/sim.h"

@@ -4,7 +4,7 @@
  *     a worker    train/server/worker/workroom.c, and the weights that it evaluates (run/training/team.c)
  *     a host      the window of train/server/near.c, all of which its first rank touches */
 
-#include "base/allocation_count.h"
+#include "base/allocation.h"
 #include "base/option.h"
 #include "train/memory/trainers.h"
 #include "train/server/store/store.h"

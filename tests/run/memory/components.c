@@ -5,7 +5,6 @@
 #include "tally/tally.h"
 
 #include "base/allocation.h"
-#include "base/allocation_count.h"
 #include "comm/comm.h"
 #include "comm/nodes.h"
 #include "parallel/buckets/plan.h"

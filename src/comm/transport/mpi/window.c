@@ -6,8 +6,8 @@
  * there Open MPI 5 warns of any window, and no parameter turns that off.  A program's
  * communicator maps files too, since MPI_Finalize would unmap a window that is still in use. */
 
-#include "base/cause.h"
 #include "base/scalar.h"
+#include "base/status.h"
 #include "comm/transport/mpi/launcher.h"
 #include "comm/transport/mpi/library.h"
 #include "comm/transport/mpi/mpi.h"

@@ -7,8 +7,8 @@
 #include "run/checkpoint/split/files.h"
 
 #include "base/allocation.h"
-#include "base/cause.h"
 #include "base/scalar.h"
+#include "base/status.h"
 #include "base/system/directory.h"
 #include "comm/collective/blocking.h"
 #include "comm/collective/reduce.h"

@@ -5,7 +5,7 @@
 #include "run/elastic/transfer/receiver.h"
 
 #include "base/allocation.h"
-#include "base/cause.h"
+#include "base/status.h"
 #include "comm/collective/blocking.h"
 #include "run/checkpoint/lock.h"
 

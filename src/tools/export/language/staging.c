@@ -3,7 +3,7 @@
  * The destination is therefore complete or unchanged.  A file is replaced; a folder that
  * has files is not, because it may be a model that Tally did not write. */
 
-#include "base/cause.h"
+#include "base/status.h"
 #include "data/text/tokenizer/files.h"
 #include "run/checkpoint/rewind/location.h"
 #include "tools/export/export.h"
