@@ -1,11 +1,11 @@
 /* step_cost.c — the cost of a step of a run that is not open. */
 
-#include "parallel/partition/shards.h"
 #include "run/step_cost.h"
 
 #include "base/allocation.h"
 #include "base/declaration.h"
 #include "base/scalar.h"
+#include "parallel/partition/shards.h"
 #include "run/elastic/supervision.h"
 #include "run/rows/exchange.h"
 #include "run/setup/batch_norm.h"
