@@ -71,7 +71,7 @@ balanced() {
         rm -rf run
         train "${job[@]}" --recipe $recipe --comm sim:ranks=3 --steps 6 >$recipe.json
         train "${job[@]}" --recipe $recipe --comm sim:ranks=3 --steps 2 --output run >/dev/null
-        train --resume run --recipe auto --comm sim:ranks=3 --steps 6 >resumed.json
+        train --resume run --comm sim:ranks=3 --steps 6 >resumed.json
         same final_model_xxh3 $recipe.json resumed.json
     done
     within 1e-4 "$(field train_loss <auto.json)" "$(field train_loss <fixed.json)" || fail "another loss with $*"
