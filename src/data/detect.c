@@ -151,6 +151,7 @@ tally_status tally_source_detect(const char *path, tally_data_hint hint, char *s
     const char *source = "";
     bool quoted = strchr(path, ',') != NULL;
 
+    if (tally_is_directory(path)) TALLY_TRY(tally_folder_check_count(path));
     if (hint == TALLY_HINT_NODES ||
         (hint == TALLY_HINT_NONE && tally_path_is_ogb(path)))
         source = "graph:file";

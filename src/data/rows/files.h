@@ -42,6 +42,9 @@ tally_status tally_input_parts_find(tally_example_files *f, const char *path,
 /* Whether a folder has such parts, and no images. */
 bool tally_folder_has_parts(const char *path, const char *extensions);
 
+/* Fails if a folder exceeds the limit of data files, which each probe would count again. */
+tally_status tally_folder_check_count(const char *path);
+
 /* Appends "; 2 training files, ..." to a text, unless the training set is a file. */
 void tally_example_files_describe(const tally_example_files *f, char *text,
                                   size_t capacity, size_t *used);

@@ -17,6 +17,7 @@
 #include <fcntl.h>
 #include <glob.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <sys/stat.h>
@@ -134,13 +135,31 @@ static bool is_empty(const char *path, off_t size)
 }
 
 /* Spark writes _SUCCESS when all parts are complete.  Only a text has 0 bytes if it has no rows. */
-static bool may_be_empty(const char *folder, const char *name)
+static bool may_be_empty(const char *path)
 {
+    const char *name = strrchr(path, '/');
     char marker[TALLY_PATH_MOST];
 
-    snprintf(marker, sizeof marker, "%s/_SUCCESS", folder);
-    return !tally_name_is_of(name, ".parquet .pq .arrow .feather .tar") &&
+    snprintf(marker, sizeof marker, "%.*s/_SUCCESS", (int)(name - path), path);
+    return !tally_name_is_of(name + 1, ".parquet .pq .arrow .feather .tar") &&
            tally_file_exists(marker);
+}
+
+/* A pass of its own, so that a folder with too many files is refused by their names alone. */
+static tally_status move_empty(tally_file_list *from, tally_file_list *to)
+{
+    for (size_t i = from->count; i-- > 0;) {
+        char *path = from->path[i];
+        struct stat facts;
+
+        if (stat(path, &facts) != 0)
+            return TALLY_FAIL(FILE, "cannot open %s: %s", path, strerror(errno));
+        if (!is_empty(path, facts.st_size)) continue;
+        if (!may_be_empty(path)) TALLY_TRY(tally_file_list_add(to, path));
+        from->path[i] = from->path[--from->count];
+        free(path);
+    }
+    return TALLY_OK;
 }
 
 static tally_status check_count(size_t files, const char *data, size_t length)
@@ -154,18 +173,16 @@ static tally_status check_count(size_t files, const char *data, size_t length)
 static tally_status list_folder(tally_listing *l, const char *folder, size_t root,
                                 int depth);
 
-/* root: the length of the path of the top folder. */
+/* root: the length of the path of the top folder.  is_file: it is known to be a regular file. */
 static tally_status list_entry(tally_listing *l, const char *folder, const char *name,
-                               size_t root, int depth)
+                               bool is_file, size_t root, int depth)
 {
     char path[TALLY_PATH_MOST];
     struct stat facts;
 
     TALLY_TRY(tally_path(path, "%s%s%s", folder,
                          folder[strlen(folder) - 1] == '/' ? "" : "/", name));
-    const int error = stat(path, &facts) == 0 ? 0 : errno;
-
-    if (!error && S_ISDIR(facts.st_mode))
+    if (!is_file && stat(path, &facts) == 0 && S_ISDIR(facts.st_mode))
         return tally_folder_has_results(path) ? TALLY_OK
                                               : list_folder(l, path, root, depth + 1);
     tally_file_list *to = is_shard(l, path, name)                           ? &l->shards
@@ -178,13 +195,10 @@ static tally_status list_entry(tally_listing *l, const char *folder, const char 
         return l->is_probe || is_hidden(path + root)
                    ? TALLY_OK
                    : tally_file_list_add(&l->others, path);
-    if (error) return TALLY_FAIL(FILE, "cannot open %s: %s", path, strerror(error));
     if (to == &l->shards && is_hidden(path + root)) to = &l->hidden;
     TALLY_TRY(check_count(l->shards.count + l->texts.count + l->hidden.count + 1, path,
                           root));
-    if (!is_empty(path, facts.st_size)) return tally_file_list_add(to, path);
-    if (may_be_empty(folder, name)) return TALLY_OK;
-    return tally_file_list_add(to == &l->shards ? &l->empty : &l->others, path);
+    return tally_file_list_add(to, path);
 }
 
 static tally_status list_folder(tally_listing *l, const char *folder, size_t root,
@@ -199,7 +213,7 @@ static tally_status list_folder(tally_listing *l, const char *folder, size_t roo
         TALLY_TRY(tally_table_log_read(folder, depth == 0, &current));
     for (size_t i = 0; i < json_array_size(current); i++)
         TALLY_TRY(list_entry(l, folder, json_string_value(json_array_get(current, i)),
-                             root, depth));
+                             false, root, depth));
     if (current) return TALLY_OK;
     const bool has_results = depth == 0 && tally_folder_has_results(folder);
     DIR *entries = opendir(folder);
@@ -210,7 +224,7 @@ static tally_status list_folder(tally_listing *l, const char *folder, size_t roo
          !status && !(l->is_probe && l->has_image) && (e = readdir(entries)) != NULL;)
         if (!is_skipped(e->d_name) &&
             !(has_results && tally_name_is_of_results(e->d_name)))
-            status = list_entry(l, folder, e->d_name, root, depth);
+            status = list_entry(l, folder, e->d_name, e->d_type == DT_REG, root, depth);
     closedir(entries);
     return status;
 }
@@ -219,6 +233,9 @@ tally_status tally_listing_read(tally_listing *l, const char *folder)
 {
     l->texts.are_documents = true;
     TALLY_TRY(list_folder(l, folder, strlen(folder), 0));
+    TALLY_TRY(move_empty(&l->shards, &l->empty));
+    TALLY_TRY(move_empty(&l->texts, &l->others));
+    TALLY_TRY(move_empty(&l->hidden, &l->others));
     bool has_only_hidden = l->shards.count == 0;
 
     for (size_t i = 0; i < l->hidden.count; i++)
@@ -242,6 +259,17 @@ tally_status tally_listing_read(tally_listing *l, const char *folder)
     tally_file_list_sort(&l->texts);
     tally_file_list_sort(&l->hidden);
     tally_file_list_sort(&l->empty);
+    return TALLY_OK;
+}
+
+tally_status tally_folder_check_count(const char *path)
+{
+    TALLY_SCOPED_LISTING l = {.is_probe = true};
+    const tally_status status = list_folder(&l, path, strlen(path), 0);
+
+    /* Texts may be the labels of images that have not been reached yet. */
+    if (status == TALLY_FORMAT && l.shards.count > l.texts.count) return status;
+    tally_error_clear();
     return TALLY_OK;
 }
 
