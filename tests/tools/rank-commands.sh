@@ -29,6 +29,20 @@ launch bash -c '"$@" --comm mpi; exit' - "$TALLY" eval run --json
 [ "$(field ranks <out)" = 2 ] || fail "eval with --comm mpi: $(<out)"
 launch "$TALLY" predict run --data digits
 { cmp out alone.csv && cmp out each.csv; } || fail "other predictions"
+printf '#!/bin/sh\n"$@"\nexit\n' >wrapper.sh
+launch sh wrapper.sh "$TALLY" predict run --data digits
+cmp out alone.csv || fail "other predictions through a wrapper script"
+cat >second.sh <<'END'
+if [ "${OMPI_COMM_WORLD_RANK:-$PMI_RANK}" = 1 ]; then "$@"; fi
+exit
+END
+launch sh second.sh "$TALLY" predict run --data digits
+cmp out alone.csv || fail "other predictions through a script that chooses a rank"
+
+# A shell becomes its last command, and Open MPI starts only once in a rank.
+# shellcheck disable=SC2016
+launch bash -c 'test -z "$OMPI_FILE_LOCATION" || { "$0" eval run --comm mpi && exec "$0" predict run --data digits -o last.csv; }' "$TALLY"
+[ ! -e last.csv ] || cmp last.csv alone.csv || fail "other predictions after MPI has ended"
 launch "$TALLY" export run -o first.onnx
 cmp first.onnx alone.onnx || fail "another export"
 [ "$(grep -c exported err)" = 1 ] || fail "several ranks have exported: $(<err)"
