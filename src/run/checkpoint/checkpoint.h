@@ -54,7 +54,7 @@ struct tally_folder {
     uint64_t pinned
         [TALLY_PINNED_COUNT]; /* steps whose checkpoints are not pruned; 0: none */
     uint64_t run;        /* which run it holds, the same on all ranks; 0: not known */
-    uint64_t jobs;       /* that its description had seen; known to keepers */
+    json_t *resumes;     /* see description.h; owned; NULL: it held no run */
     json_t *description; /* what checkpoints say of it; owned; NULL: nothing */
     json_t *
         rewind; /* the record of rewind/rewind.h; owned; NULL: the run never went back */

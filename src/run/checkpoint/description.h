@@ -59,8 +59,7 @@ uint64_t tally_description_count(const json_t *description, const char *option);
  * unknown. */
 uint64_t tally_description_run(const json_t *description);
 
-/* The number of jobs that have written the description: the first one, and its resumes.  0 for NULL. */
-uint64_t tally_description_jobs(const json_t *description);
+/* An array with the id of the checkpoint that each resume has loaded, or null. */
 #define TALLY_RESUMES_KEY "resumes"
 
 #endif

@@ -214,6 +214,8 @@ tally_status tally_folder_load(tally_folder *folder, tally_checkpoint *what,
         json_decref(folder->loaded);
         folder->loaded = json_incref(l.manifest.run);
         folder->loaded_step = l.manifest.step;
+        json_array_set_new(folder->resumes, json_array_size(folder->resumes) - 1,
+                           json_sprintf("%016" PRIx64, l.manifest.xxh3));
         status = loaded_take(&l, &q, folder);
     }
     if (q.group != q.comm) tally_comm_close(q.group);

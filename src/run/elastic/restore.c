@@ -53,7 +53,8 @@ typedef struct restoration {
     inventory *mine, *all; /* all: owned, and only on disk 0 */
     choice chosen;
     file_transfer *transfer;
-    bool has_one_record; /* no second disk gets the metrics */
+    bool has_one_copy; /* no second disk gets the metrics, or the files of some ranks */
+    bool omits_model;
 } restoration;
 
 /* ---- what to remove ---- */
@@ -117,7 +118,7 @@ static tally_status remove_outdated(const restoration *r)
 /* Two disks keep the metrics, and all of a finished run. */
 static bool keeps_records(const restoration *r, int disk)
 {
-    return disk == 0 || (!r->has_one_record && disk == r->d->second[0]);
+    return disk == 0 || (!r->has_one_copy && disk == r->d->second[0]);
 }
 
 static const char *folder_of(const restoration *r, bool best, char name[64])
@@ -142,7 +143,8 @@ static tally_status take_task(const restoration *r, const copy_task *t)
     TALLY_TRY(file_sender_add_folder(sender, "probes", 0));
     TALLY_TRY(file_sender_add(sender, ".", "reference.safetensors", NULL));
     TALLY_TRY(file_sender_add(sender, ".", "python-labels.json", NULL));
-    TALLY_TRY(file_sender_add_folder(sender, "model", 0));
+    TALLY_TRY(file_sender_add(sender, ".", "python-omitted.json", NULL));
+    if (!r->omits_model) TALLY_TRY(file_sender_add_folder(sender, "model", 0));
     if (!r->whole) return TALLY_OK;
     TALLY_TRY(file_sender_add(sender, ".", "verdict.json", NULL));
     return file_sender_add(sender, ".", "shards.csv", NULL);
@@ -160,6 +162,7 @@ static tally_status schedule_file(const restoration *r, bool best, uint64_t i,
     const uint64_t id = best ? r->chosen.best_id : r->chosen.id;
     copy_task t = {(int)i, .best = best};
 
+    if (r->has_one_copy && file->readers) return TALLY_OK;
     memcpy(t.name, file->name, sizeof t.name);
     for (; id && t.to < r->d->count; t.to++) {
         if (inventory_has(inventory_find(&r->all[t.to], id, best), i) ||
@@ -330,14 +333,15 @@ static tally_status copy_chosen(const restoration *r)
 }
 
 tally_status restore_chosen(const disks *d, file_transfer *transfer, inventory *all,
-                            restore_choice chosen)
+                            restore_choice chosen, bool copies_model)
 {
     return copy_chosen(&(restoration){
         .d = d,
         .all = all,
         .chosen = {chosen.id, chosen.step, chosen.best_id},
         .transfer = transfer,
-        .has_one_record = true
+        .has_one_copy = true,
+        .omits_model = !copies_model
     });
 }
 

@@ -23,9 +23,10 @@ typedef struct restore_choice {
 } restore_choice;
 
 /* Only the copying of restore_disks, for a checkpoint that the caller has chosen.  Disk 0 has the
- * inventories of all, and alone gets the metrics.  Collective over the keepers. */
+ * inventories of all, and alone gets the metrics and OUT/model.  The files that only some ranks read stay
+ * where they are, and loading fetches them.  Collective over the keepers. */
 tally_status restore_chosen(const disks *d, file_transfer *transfer, inventory *all,
-                            restore_choice chosen);
+                            restore_choice chosen, bool copies_model);
 
 /* Gives all disks the run's manifest as the restored checkpoint has it.  A host that has not
  * written it in the last launch would otherwise have that of other ranks.  Collective. */

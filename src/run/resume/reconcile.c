@@ -4,7 +4,8 @@
  *
  *     all ranks    compare a hash of the manifests; usually that is all
  *     disk 0       chooses the newest checkpoint whose files the disks hold between them
- *     keepers      copy it, OUT/best and the metrics to where they are missing (elastic/restore.c)
+ *     keepers      set aside another branch, from which that checkpoint does not descend
+ *                  copy it, OUT/best and the metrics to where they are missing (elastic/restore.c)
  *                  take OUT/manifest.json from the disk of that checkpoint that was resumed last
  *
  * A disk is stale if it has missed the job that wrote the newest checkpoint.  Its own checkpoints are
@@ -29,6 +30,7 @@
 #include "run/elastic/restore.h"
 #include "run/elastic/supervision.h"
 #include "run/metrics/metrics.h"
+#include "run/resume/branches.h"
 #include "run/resume/comparison.h"
 
 #include <inttypes.h>
@@ -42,7 +44,9 @@ typedef struct request {
     tally_comm *comm;
     const char *folder;
     uint64_t step; /* only this checkpoint is copied; 0: the newest state */
-    bool is_dry, may_prune;
+    bool is_dry;
+    bool names_checkpoint; /* the command does not need the newest one */
+    bool is_original;      /* of a new folder: it may be in use, or read-only */
 } request;
 
 bool reconcile_is_needed(void)
@@ -55,7 +59,7 @@ bool reconcile_is_needed(void)
 typedef struct disk_state {
     uint64_t jobs; /* that its description has seen; 0: it has none */
     uint64_t rewinds, manifest_hash, keep;
-    bool has_foreign_best;
+    bool has_foreign_best, has_foreign_model;
 } disk_state;
 
 typedef struct plan {
@@ -63,7 +67,7 @@ typedef struct plan {
     uint64_t newest_step, newest_id; /* complete or not */
     uint64_t newest_jobs;            /* of the disk that has that checkpoint */
     int source;                      /* of the manifest */
-    bool is_refused;
+    bool has_foreign_model, is_refused;
 } plan;
 
 static bool is_stale(const plan *p, const inventory *v, const disk_state *state)
@@ -90,7 +94,9 @@ static void find_newest(plan *p, const inventory *all, const disk_state *states,
 /* A run that has gone back may have taken an earlier count of jobs with it. */
 static bool is_later(const disk_state *a, const disk_state *b)
 {
-    return a->rewinds != b->rewinds ? a->rewinds > b->rewinds : a->jobs > b->jobs;
+    if (a->rewinds != b->rewinds) return a->rewinds > b->rewinds;
+    return a->jobs != b->jobs ? a->jobs > b->jobs
+                              : a->manifest_hash && !b->manifest_hash;
 }
 
 static int find_source(uint64_t id, const inventory *all, const disk_state *states,
@@ -121,6 +127,7 @@ static tally_status make_plan(plan *p, const request *q, const inventory *all,
         is_everywhere &=
             !p->newest_id || inventory_find(&all[disk], p->newest_id, false);
         keeps_best &= !states[disk].has_foreign_best;
+        p->has_foreign_model |= states[disk].has_foreign_model;
         unreadable_step = tally_max(unreadable_step, all[disk].unreadable_step);
     }
     const held_folder *found = inventory_choose(current, n, false, UINT64_MAX, true);
@@ -132,8 +139,8 @@ static tally_status make_plan(plan *p, const request *q, const inventory *all,
         p->checkpoint = (restore_choice){found->id, found->step, best ? best->id : 0};
     }
     p->source = find_source(p->checkpoint.id, all, states, count);
-    p->is_refused = !q->step && (unreadable_step > p->checkpoint.step ||
-                                 (!found && !is_everywhere));
+    p->is_refused = !q->names_checkpoint && (unreadable_step > p->checkpoint.step ||
+                                             (!found && !is_everywhere));
     p->newest_step = tally_max(p->newest_step, unreadable_step);
     return TALLY_OK;
 }
@@ -158,11 +165,13 @@ static tally_status read_disk(keeper *k, disk_state *state)
 
     TALLY_TRY(inventory_take(&k->own, q->folder, q->step ? q->step : UINT64_MAX));
     TALLY_TRY(tally_description_find(&description, q->folder));
-    state->jobs = tally_description_jobs(description);
+    state->jobs = (description != NULL) +
+                  json_array_size(json_object_get(description, TALLY_RESUMES_KEY));
     state->rewinds = rewind_count(json_object_get(description, REWIND_KEY));
     state->keep = tally_description_count(description, "keep");
     state->manifest_hash = comparison_hash_manifest(q->folder, 0);
     state->has_foreign_best = location_has_foreign_best(q->folder, &status);
+    state->has_foreign_model = location_has_foreign_model(q->folder, &status);
     return status;
 }
 
@@ -171,6 +180,10 @@ static tally_status agree_on_plan(keeper *k)
     tally_comm *c = k->disks.keepers;
     disk_state own = {0};
 
+    free(k->all);
+    free(k->states);
+    k->all = NULL;
+    k->states = NULL;
     TALLY_TRY(tally_agree(c, read_disk(k, &own)));
     TALLY_TRY(tally_gather_new(c, &own, sizeof own, &k->states));
     TALLY_TRY(tally_gather_to_root(c, &k->own, sizeof k->own, &k->all));
@@ -249,12 +262,13 @@ static tally_status copy_checkpoint(keeper *k)
     if (k->all && k->own.metrics_step)
         TALLY_TRY(tally_file_read(path, SIZE_MAX / 2, &metrics, &n));
     TALLY_TRY(make_room(k));
-    TALLY_TRY(restore_chosen(&k->disks, &k->transfer, k->all, p->checkpoint));
+    TALLY_TRY(restore_chosen(&k->disks, &k->transfer, k->all, p->checkpoint,
+                             !p->has_foreign_model));
     if (metrics) TALLY_TRY(prepend_metrics(q->folder, metrics));
     if (q->step || !is_stale(p, &k->own, &k->states[k->disks.keepers->rank]))
         return TALLY_OK;
     /* A worker's disk would otherwise gain a checkpoint with each job. */
-    if (q->may_prune)
+    if (!q->names_checkpoint && !q->is_original)
         tally_checkpoint_prune(q->folder, UINT64_MAX, k->states[p->source].keep);
     TALLY_TRY(tally_checkpoint_path(path, q->folder, p->checkpoint.step,
                                     "/" TALLY_RECEIVED_NAME));
@@ -286,9 +300,17 @@ static tally_status copy_manifest(keeper *k)
 
 static tally_status update_disk(keeper *k)
 {
+    const request *q = k->request;
+    bool has_changed = false;
+
     TALLY_TRY(agree_on_plan(k));
+    if (k->plan.checkpoint.id && !q->step)
+        TALLY_TRY(branches_set_aside(k->disks.keepers, q->folder, &k->own,
+                                     k->plan.source, k->plan.checkpoint.id,
+                                     &has_changed));
+    if (has_changed) TALLY_TRY(agree_on_plan(k));
     if (k->plan.checkpoint.id) TALLY_TRY(copy_checkpoint(k));
-    return k->request->step ? TALLY_OK : copy_manifest(k);
+    return q->step ? TALLY_OK : copy_manifest(k);
 }
 
 /* ---- all ranks ---- */
@@ -299,6 +321,10 @@ static tally_status update_disks(const request *q)
     tally_folder *folder = NULL;
     tally_status status = tally_folder_take(&folder, q->comm, q->folder);
 
+    if (status && q->is_original && tally_error_agreed()) {
+        tally_error_clear(); /* loading reports what is missing */
+        return TALLY_OK;
+    }
     if (status) return status;
     status = disks_open(&k.disks, folder);
     if (!status && k.disks.keepers && k.disks.count > 1) status = update_disk(&k);
@@ -360,11 +386,8 @@ tally_status reconcile_disks(tally_comm *c, const char *resume, const char *out,
     const char *number = strrchr(name, '-');
     const uint64_t step = number ? strtoull(number + 1, NULL, 10) : 0;
     const bool forks = out && strcmp(out, run) != 0;
-    tally_status status = reconcile(&(request){c, run, 0, is_dry, !*name});
 
-    if (!status && step) status = reconcile(&(request){c, run, step, is_dry});
-    /* The original of a new folder may be training, and change while the ranks compare it. */
-    if (!forks || (status && status != TALLY_BUSY)) return status;
-    tally_error_clear();
-    return reconcile(&(request){c, out, 0, is_dry, true});
+    TALLY_TRY(reconcile(&(request){c, run, 0, is_dry, *name, forks}));
+    if (step) TALLY_TRY(reconcile(&(request){c, run, step, is_dry, true, forks}));
+    return forks ? reconcile(&(request){c, out, 0, is_dry}) : TALLY_OK;
 }

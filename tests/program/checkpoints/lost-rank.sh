@@ -144,6 +144,22 @@ if [[ -n $MPIEXEC ]]; then
     on_disks "a d" --resume shards --steps 12 --quiet >/dev/null
     expect 3 "checkpoint of step 12, but these hosts cannot read all" on_disks "b a" --resume shards
     expect 0 "resumed from step 12" on_disks "d a" --resume shards
+    [[ -z $(find {a,b,d}/{missed,shards} -name 'abandoned-0*') ]] || fail "a missed job counts as a branch"
+    expect 0 "resumed from step 4" on_disks "a b" --resume shards/checkpoints/step-000000000004 --output fork --steps 5
+
+    # Each disk continues the run on its own.  The longer branch wins, and the other stays whole.
+    on_disks "a b" "${tiny[@]}" --strategy vote --validation-split 0.1 --validate-every 2 --keep 1 --output apart --quiet >/dev/null
+    on_disks a --resume apart --steps 8 --quiet >/dev/null
+    on_disks "b b" --resume apart --steps 10 --lr 0.0001 --quiet >/dev/null
+    cp -r a/apart branch && cp -r b/apart/best winner
+    mkdir {a,b}/apart/model && echo a >a/apart/model/model.safetensors && echo b >b/apart/model/model.safetensors
+    expect 0 "resumed from step 10" on_disks "a b" --resume apart
+    for part in checkpoints best metrics.jsonl manifest.json; do
+        diff -r "branch/$part" "a/apart/abandoned-000000000008/$part" || fail "the other branch has lost its $part"
+    done
+    cmp {winner,a/apart/best}/manifest.json || fail "the best checkpoint is that of the other branch"
+    [[ $(<a/apart/model/model.safetensors) == a ]] || fail "the user's model was replaced"
+    [[ -z $(find a/apart/checkpoints -name 'rank-00001*') ]] || fail "the private state of rank 1 has spread"
     on_disks "a b" "${tiny[@]}" --ranks 4 --output virtual --quiet >/dev/null
     expect 0 "resumed from step 4" on_disks "e a" --resume virtual --steps 6
 fi

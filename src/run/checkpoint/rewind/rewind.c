@@ -214,6 +214,27 @@ static tally_status set_aside(const rewinding *r, bool *has_step)
     return TALLY_OK;
 }
 
+tally_status rewind_abandon_all(const char *out, uint64_t step)
+{
+    char name[TALLY_PATH_MOST];
+    TALLY_SCOPED uint64_t *steps = NULL;
+    rewinding r = {out};
+    tally_status status = TALLY_OK;
+    size_t count;
+
+    TALLY_TRY(tally_path(r.aside, "%s/abandoned-%012" PRIu64, out, step));
+    TALLY_TRY(copy_once(out, r.aside, "manifest.json"));
+    TALLY_TRY(copy_once(out, r.aside, "metrics.jsonl"));
+    TALLY_TRY(copy_run_files(out, r.aside));
+    if (!location_has_foreign_best(out, &status)) TALLY_TRY(move_aside(&r, "best"));
+    TALLY_TRY(tally_checkpoint_list(out, &steps, &count));
+    while (count-- > 0) {
+        TALLY_TRY(tally_checkpoint_path(name, "", steps[count], ""));
+        TALLY_TRY(move_aside(&r, name + 1));
+    }
+    return status;
+}
+
 /* ---- adopting ---- */
 
 static tally_status check_source(const rewinding *r, const char *path, bool *is_source)

@@ -40,4 +40,8 @@ tally_status rewind_abandoned_path(char path[TALLY_PATH_MOST], const char *out,
  * holds the lock.  is_new: the record has just been written. */
 tally_status rewind_apply(const char *out, const json_t *record, bool is_new);
 
+/* Makes OUT/abandoned-STEP, with STEP as in a checkpoint's name, a run folder with all checkpoints of
+ * OUT, of which that is the newest.  The caller holds the lock. */
+tally_status rewind_abandon_all(const char *out, uint64_t step);
+
 #endif
