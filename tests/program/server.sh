@@ -201,6 +201,6 @@ kill -9 "$(rank_process 0)"
 start
 kill -9 "$(rank_process 0)"
 wait $pid
-said "server rank 0 has been silent"
+said "rank 0 does not respond (dead).*the run ends"
 goes_on
 finish

@@ -9,7 +9,8 @@
  *     death      a launcher may let the others outlive a rank.  Only its own host knows that it is
  *                dead, so a waiting rank there leads a survey, which ends a run that needs all ranks
  *     loss       a run that may lose some ranks needs others, such as its servers.  If the heartbeats of
- *                one of those stop, each of the others leads a survey, which ends the run
+ *                one of those stop, the others lead a survey, which ends the run.  Any rank on
+ *                its host does so sooner if its process is gone
  *     abort      a rank that aborts prints the table of a single, short round
  *
  * A rank makes progress if it receives a message, or if its CPU clock advances outside a wait, so no
@@ -231,13 +232,22 @@ static tally_survey answers_of(const stall_detector *d)
                           d->config.job_ranks};
 }
 
-/* With `rows`, only a rank that has not answered counts. */
+/* With `rows`, only a rank that has not answered counts.  One that has completed the run is gone too,
+ * but then so are most others. */
 static bool lacks_required_rank(const stall_detector *d, const tally_row *rows)
 {
-    for (int r = 0; r < d->own.required; r++)
-        if (r != d->config.rank && !(rows && rows[r].answered) &&
-            stall_detector_heartbeat_age(d, r) >= d->own.required_silence)
+    const bool is_running = !rows || 2 * d->survey.missing < d->config.size;
+
+    for (int r = 0; r < d->own.required; r++) {
+        const double age = stall_detector_heartbeat_age(d, r);
+
+        if (r == d->config.rank || (rows && rows[r].answered)) continue;
+        if (d->config.rank < d->own.required && age >= d->own.required_silence)
             return true;
+        if (is_running && age >= HEARTBEATS_PER_STALL_TIMEOUT * d->own.period &&
+            d->config.ops->query(d->config.context, r) == TALLY_GONE)
+            return true;
+    }
     return false;
 }
 

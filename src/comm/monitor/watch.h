@@ -57,7 +57,7 @@ void tally_watch_limit_silence(tally_comm *c, double seconds);
 void tally_watch_send_heartbeats(tally_comm *c, int receivers, double stall_timeout);
 
 /* From now on the run ends if the heartbeats of one of the first so many ranks stop for these seconds,
- * whatever this rank does. */
+ * whatever this rank does.  A rank that is not among them ends it only for a dead one of its host. */
 void tally_watch_require(tally_comm *c, int ranks, double seconds);
 
 /* Whether the thread has never got a heartbeat of that rank. */

@@ -154,8 +154,10 @@ static rank_sample sample_of(node *n)
                          .max_silence = s->max_silence ? s->max_silence
                                         : s->timeout   ? s->timeout
                                                        : 600,
-                         .receivers = s->servers ? s->servers : s->heartbeats,
-                         .required = n->rank < s->servers ? s->servers : 0,
+                         .receivers = n->rank < s->servers ? s->size
+                                      : s->servers         ? s->servers
+                                                           : s->heartbeats,
+                         .required = s->servers,
                          .required_silence = 4 * s->stall,
                          .period = s->stall / HEARTBEATS_PER_STALL_TIMEOUT};
 }
@@ -577,11 +579,14 @@ Test(stall_detector, heartbeats_tell_slow_ranks_from_lost_ones)
         {"a blocked worker", 3, {{COMPUTES}}, {{1, {{COMPUTES}, {BLOCKS, 20}}}},
          .stall = 5, .heartbeats = true, .seconds = 700, .lost = 1, .lost_at = 625},
         {"the first server dies", 3, {{COMPUTES}}, {{0, {{COMPUTES}, {IS_DEAD, 20}}}},
-         .stall = 5, .servers = 2, .seconds = 39, .delay = 4, .code = TALLY_NETWORK, .prints = 1,
+         .stall = 5, .servers = 2, .kernel_size = 1, .seconds = 39, .delay = 4, .code = TALLY_NETWORK, .prints = 1,
          .says = "tally: rank 0 *not respond*; the run ends (--stall-timeout)*"},
         {"a later server dies", 3, {{POLLS}}, {{1, {{POLLS}, {IS_DEAD, 20}}}},
-         .stall = 5, .servers = 2, .seconds = 39, .delay = 4, .code = TALLY_NETWORK, .prints = 1,
+         .stall = 5, .servers = 2, .kernel_size = 1, .seconds = 39, .delay = 4, .code = TALLY_NETWORK, .prints = 1,
          .says = "tally: rank 1 *not respond*; the run ends (--stall-timeout)*"},
+        {"a worker finds its host's server dead", 3, {{COMPUTES}}, {{0, {{COMPUTES}, {IS_DEAD, 20}}}},
+         .stall = 5, .servers = 1, .seconds = 24, .delay = 4, .code = TALLY_NETWORK, .prints = 1,
+         .says = "tally: rank 0 *; the run ends (--stall-timeout)*"},
         {"two servers outlive a worker", 3, {{COMPUTES}}, {{2, {{COMPUTES}, {IS_DEAD, 20}}}},
          .stall = 5, .servers = 2, .seconds = 100},
         {"without UDP, a slow worker stays", 3, {{COMPUTES}}, .loss_percent = 100,
