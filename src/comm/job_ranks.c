@@ -8,7 +8,7 @@
 tally_status tally_job_ranks_inherit(tally_comm *part, const tally_comm *from,
                                      const int *members)
 {
-    if (!members && !(from->topology && from->topology->job_rank)) return TALLY_OK;
+    if (!members && !tally_job_ranks(from)) return TALLY_OK;
     TALLY_TRY(tally_comm_explore(part));
     int *numbers = tally_allocate((size_t)part->size, sizeof *numbers);
 

@@ -7,10 +7,16 @@
 
 #include "comm/nodes.h"
 
+/* One number for each rank, borrowed; NULL: the same numbers. */
+static inline const int *tally_job_ranks(const tally_comm *c)
+{
+    return c->topology ? c->topology->job_rank : NULL;
+}
+
 /* The rank itself, unless the communicator was given other numbers.  Any thread. */
 static inline int tally_job_rank(const tally_comm *c, int rank)
 {
-    return c->topology && c->topology->job_rank ? c->topology->job_rank[rank] : rank;
+    return tally_job_ranks(c) ? tally_job_ranks(c)[rank] : rank;
 }
 
 /* Rank i of `part` is rank members[i] of `from`; members == NULL: rank i.  Returns TALLY_MEMORY. */

@@ -13,6 +13,7 @@
 
 #include "base/allocation.h"
 #include "base/status.h"
+#include "comm/job_ranks.h"
 #include "comm/monitor/trail.h"
 #include "comm/monitor/watch.h"
 
@@ -59,8 +60,9 @@ static void describe_act(const tally_comm *c, const tally_act *acts, size_t coun
         if (acts[k].number == number) tally_watch_describe(c, &acts[k], text);
 }
 
-static void tell_difference(const memory *all, uint64_t number, int rank,
-                            char (*texts)[TALLY_ACT_TEXT], char *sentence, size_t most)
+static void tell_difference(const tally_comm *c, const memory *all, uint64_t number,
+                            int rank, char (*texts)[TALLY_ACT_TEXT], char *sentence,
+                            size_t most)
 {
     if (!number) {
         snprintf(sentence, most,
@@ -72,7 +74,7 @@ static void tell_difference(const memory *all, uint64_t number, int rank,
     snprintf(sentence, most,
              "collective %llu is not the same on all ranks: rank %d called \"%s\" "
              "(%016llx), rank 0 called \"%s\" (%016llx)",
-             (unsigned long long)number, rank, texts[rank],
+             (unsigned long long)number, tally_job_rank(c, rank), texts[rank],
              (unsigned long long)signature_of(&all[rank], number), texts[0],
              (unsigned long long)signature_of(&all[0], number));
 }
@@ -96,6 +98,6 @@ tally_status tally_mismatch_name(tally_comm *c)
     uint64_t number = first_difference(all, c->size, &rank);
     describe_act(c, acts, count, number, text);
     TALLY_TRY(tally_gather_all(c, text, sizeof text, texts));
-    tell_difference(all, number, rank, texts, sentence, sizeof sentence);
+    tell_difference(c, all, number, rank, texts, sentence, sizeof sentence);
     return tally_error_adopt(TALLY_FAIL(MISMATCH, "%s", sentence), sentence);
 }

@@ -30,6 +30,7 @@
 #include "base/system/directory.h"
 #include "comm/collective/records/delta.h"
 #include "comm/collective/records/fold.h"
+#include "comm/job_ranks.h"
 #include "comm/nodes.h"
 #include "run/checkpoint/arrays.h"
 #include "run/checkpoint/checkpoint.h"
@@ -211,13 +212,13 @@ static tally_status check_shared(const saving *s)
     if (differ(mine->weights, first->weights))
         return TALLY_FAIL(MISMATCH,
                           "step %" PRIu64 ": weights differ from those of rank %d",
-                          s->what->step, rank);
+                          s->what->step, tally_job_rank(s->folder->comm, rank));
     bool of_stage = differ(mine->stage_state, first->stage_state);
     if (of_stage || mine->scalars != s->all[0].scalars ||
         (mine->state.bytes && differ(mine->state, s->all[0].state)))
-        return TALLY_FAIL(MISMATCH,
-                          "step %" PRIu64 ": shared state differs from that of rank %d",
-                          s->what->step, of_stage ? rank : 0);
+        return TALLY_FAIL(
+            MISMATCH, "step %" PRIu64 ": shared state differs from that of rank %d",
+            s->what->step, tally_job_rank(s->folder->comm, of_stage ? rank : 0));
     return TALLY_OK;
 }
 

@@ -17,6 +17,7 @@
 #include "base/system/running_clock.h"
 #include "base/system/thread.h"
 #include "comm/collective/blocking.h"
+#include "comm/job_ranks.h"
 #include "comm/nodes.h"
 #include "comm/tags.h"
 #include "comm/transport/mpi/library.h"
@@ -119,7 +120,7 @@ static tally_status check_progress(const loading *l)
             return TALLY_FAIL(
                 NETWORK,
                 "rank %d has made no progress in reading the data for %s s; check its file system, or raise --timeout",
-                r, TALLY_DIGITS(c->limit, 3));
+                tally_job_rank(c, r), TALLY_DIGITS(c->limit, 3));
     return TALLY_OK;
 }
 

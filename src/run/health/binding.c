@@ -15,6 +15,7 @@
 #include "base/scalar.h"
 #include "comm/collective/records/fold.h"
 #include "comm/comm.h"
+#include "comm/job_ranks.h"
 #include "comm/transport/sim/sim.h"
 #include "kernels/gemm/blas_buffers.h"
 #include "kernels/machine/quota.h"
@@ -127,8 +128,9 @@ bool tally_binding_starves(const tally_binding *all, int ranks, tally_launcher l
         advice->rank = r;
         name_flag(&c, launcher, advice->fix, sizeof advice->fix);
         snprintf(advice->said, sizeof advice->said,
-                 "rank %d is bound to %zu of %zu CPUs and has %llu threads", r, own,
-                 c.allowed, (unsigned long long)all[r].threads);
+                 "rank %d is bound to %zu of %zu CPUs and has %llu threads",
+                 r + all[r].rank_offset, own, c.allowed,
+                 (unsigned long long)all[r].threads);
         return true;
     }
     for (int r = 0; r < ranks; r++) {
@@ -273,7 +275,9 @@ static void warn_idle_cpus(const tally_run *run)
 tally_status tally_binding_check(const tally_run *run)
 {
     tally_comm *c = run->comm;
-    tally_binding mine = {.threads = tally_run_threads(run), .near = c->node_size};
+    tally_binding mine = {.threads = tally_run_threads(run),
+                          .near = c->node_size,
+                          .rank_offset = tally_job_rank(c, c->rank) - c->rank};
     TALLY_SCOPED tally_binding *all = NULL;
     const tally_launcher launcher = tally_launcher_kind(getenv);
     /* The CPUs that a part of a job leaves, such as one trial of a search, belong to the rest. */

@@ -12,6 +12,7 @@ typedef struct tally_binding {
     tally_cpu_place place;
     uint64_t threads; /* for products */
     int near;         /* ranks that it shares memory with; 0: nobody asked */
+    int rank_offset;  /* its rank in the job minus that in the communicator */
 } tally_binding;
 
 /* The ranks of one machine together. */

@@ -15,6 +15,7 @@
 #include "base/status.h"
 #include "base/system/build.h"
 #include "comm/collective/blocking.h"
+#include "comm/job_ranks.h"
 #include "parallel/plugin/plugins.h"
 #include "run/config/config.h"
 #include "run/config/names.h"
@@ -32,15 +33,17 @@ enum { OPTIONS_MOST = TALLY_OPTIONS_MOST, VALUE_MOST = 160 };
 typedef struct identity {
     uint64_t version, build, plugins, options, layout, weights, data, rows;
     uint64_t start; /* of the weights that --start has read; 0: none */
+    int64_t rank;   /* in the job */
     char host[64];
 } identity;
 
-static void describe_program(identity *mine)
+static void describe_program(const tally_comm *c, identity *mine)
 {
     const char version[] = "tally " TALLY_VERSION " " TALLY_REAL_DTYPE;
 
     memset(mine, 0, sizeof *mine);
     mine->version = XXH3_64bits(version, sizeof version);
+    mine->rank = tally_job_rank(c, c->rank);
     mine->build = tally_build_id();
     mine->plugins = plugins_hash();
     gethostname(mine->host, sizeof mine->host - 1);
@@ -52,7 +55,7 @@ static tally_status describe(const job_outline *job, const tally_real *initial,
     tally_config compared = *job->options;
 
     if (compared.reproducible) compared.threads = 0; /* they change no result */
-    describe_program(mine);
+    describe_program(job->comm, mine);
     mine->layout = tally_layout_hash(job->model);
     mine->weights = job->model->length;
     if (job->source) {
@@ -73,7 +76,8 @@ static const char *name_rank(const identity *all, int r, int other, char text[96
 {
     bool apart = strcmp(all[r].host, all[other].host) != 0;
 
-    snprintf(text, 96, "rank %d%s%s", r, apart ? " on " : "", apart ? all[r].host : "");
+    snprintf(text, 96, "rank %d%s%s", (int)all[r].rank, apart ? " on " : "",
+             apart ? all[r].host : "");
     return text;
 }
 
@@ -264,7 +268,7 @@ tally_status tally_identity_check_program(tally_comm *c)
     TALLY_SCOPED identity *all = NULL;
     char sentence[768];
 
-    describe_program(&mine);
+    describe_program(c, &mine);
     TALLY_TRY(tally_gather_new(c, &mine, sizeof mine, &all));
     for (int r = 1; r < c->size; r++)
         if (contrast_programs(all, r, sentence, sizeof sentence))

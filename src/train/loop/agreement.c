@@ -12,6 +12,7 @@
 #include "base/allocation.h"
 #include "base/status.h"
 #include "base/stop.h"
+#include "comm/job_ranks.h"
 #include "comm/monitor/mismatch.h"
 #include "comm/monitor/watch.h"
 #include "comm/tags.h"
@@ -26,6 +27,7 @@
 tally_status step_agreement_open(step_agreement *a)
 {
     TALLY_TRY(census_open(&a->census, a->comm->size));
+    a->census.job_ranks = tally_job_ranks(a->comm);
     TALLY_TRY(tally_merge_open(&a->summaries, a->comm, TALLY_CONTROL,
                                STEP_SUMMARY_NUMBER, sizeof(step_summary),
                                step_summary_merge));
@@ -124,7 +126,8 @@ static tally_status fail_diverged(step_agreement *a)
         a->mine.bad_weights = a->mine.bad_tensor > 0;
     }
     TALLY_TRY(tally_gather_to_root(a->comm, &a->mine, sizeof a->mine, &all));
-    if (all && step_report_read(all, a->comm->size, a->step + 1, a->layout)) {
+    if (all && step_report_read(all, a->comm->size, tally_job_ranks(a->comm),
+                                a->step + 1, a->layout)) {
         step_overflow_hint(a->exchange, hint, sizeof hint);
         snprintf(message, sizeof message, "%.600s; %s%s", tally_error_sentence(),
                  byzantine_divergence_advice(a->attack), hint);

@@ -9,6 +9,7 @@
 
 #include "train/loop/timing.h"
 
+#include "comm/job_ranks.h"
 #include "comm/monitor/trace.h"
 #include "comm/monitor/watch.h"
 #include "comm/transport/sim/sim.h"
@@ -19,7 +20,9 @@
 tally_status step_timing_open(step_timing *t, double window)
 {
     TALLY_TRY(trainer_pace_open(&t->pace));
-    return trainer_straggler_open(&t->straggler, t->comm.comm->size, window);
+    TALLY_TRY(trainer_straggler_open(&t->straggler, t->comm.comm->size, window));
+    t->straggler.job_ranks = tally_job_ranks(t->comm.comm);
+    return TALLY_OK;
 }
 
 void step_timing_close(step_timing *t)

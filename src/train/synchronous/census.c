@@ -88,7 +88,8 @@ void census_read(census *c, const step_report *all, int ranks, uint64_t step,
                 sentence, most, "not finite in step %llu:", (unsigned long long)step);
         used += (size_t)snprintf(
             sentence + used, most - used, "%s rank %d, %llu value%s",
-            sentence[used - 1] == ':' ? "" : ";", r, count, count == 1 ? "" : "s");
+            sentence[used - 1] == ':' ? "" : ";", c->job_ranks ? c->job_ranks[r] : r,
+            count, count == 1 ? "" : "s");
         used += list_tensors(all[r].lost_tensors, layout, sentence + used, most - used);
     }
 }

@@ -14,7 +14,8 @@ enum { CENSUS_TENSORS = 64 }; /* told apart; the last bit: that one or a later o
 
 /* What one rank knows of all. */
 typedef struct census {
-    uint64_t *told; /* owned: of each rank, the tensors that were told of */
+    uint64_t *told;       /* owned: of each rank, the tensors that were told of */
+    const int *job_ranks; /* see tally_job_ranks */
 } census;
 
 tally_status census_open(census *c, int ranks);

@@ -77,8 +77,8 @@ static const step_report *find_cause(const step_report *all, int rank)
     return &all[rank];
 }
 
-static tally_status diverged(const step_report *all, int rank, uint64_t step,
-                             const tally_layout *layout)
+static tally_status diverged(const step_report *all, int rank, int job_rank,
+                             uint64_t step, const tally_layout *layout)
 {
     const step_report *bad = find_cause(all, rank);
     const double sum = all[rank].loss_sum;
@@ -90,14 +90,15 @@ static tally_status diverged(const step_report *all, int rank, uint64_t step,
                  layout->tensors[bad->bad_tensor - 1].name,
                  bad->bad_weights ? "weights" : "gradient");
     snprintf(sentence, sizeof sentence, "rank %d: the loss of step %llu is %g (%s)",
-             rank, (unsigned long long)step, loss, tensor);
+             job_rank, (unsigned long long)step, loss, tensor);
     return tally_error_adopt(TALLY_FAIL(DIVERGED, "%s", sentence), sentence);
 }
 
-tally_status step_report_read(const step_report *all, int size, uint64_t step,
-                              const tally_layout *layout)
+tally_status step_report_read(const step_report *all, int size, const int *job_ranks,
+                              uint64_t step, const tally_layout *layout)
 {
     for (int r = 0; r < size; r++)
-        if (all[r].bad_loss) return diverged(all, r, step, layout);
+        if (all[r].bad_loss)
+            return diverged(all, r, job_ranks ? job_ranks[r] : r, step, layout);
     return TALLY_OK;
 }

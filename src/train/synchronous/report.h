@@ -47,8 +47,8 @@ void step_report_fill(step_report *mine, const tally_layout *layout,
 
 /* Returns TALLY_DIVERGED, agreed by all, if a loss is not finite; the message names rank, step
  * and tensor. */
-tally_status step_report_read(const step_report *all, int size, uint64_t step,
-                              const tally_layout *layout);
+tally_status step_report_read(const step_report *all, int size, const int *job_ranks,
+                              uint64_t step, const tally_layout *layout);
 
 bool tally_all_finite(const tally_real *v, size_t n);
 

@@ -143,9 +143,9 @@ int trainer_straggler_add(trainer_straggler *s, const compute_time *all, double 
         snprintf(sentence, most,
                  "rank %d%s%s computes %s ms a step, the others %.3g: they wait for it "
                  "%.0f %% of the time%s%s",
-                 slowest, where ? " on " : "", where ? where : "",
-                 TALLY_DIGITS(1e3 * mine / steps, 3), 1e3 * others / steps,
-                 100 * (mine - others) / s->seconds,
+                 s->job_ranks ? s->job_ranks[slowest] : slowest, where ? " on " : "",
+                 where ? where : "", TALLY_DIGITS(1e3 * mine / steps, 3),
+                 1e3 * others / steps, 100 * (mine - others) / s->seconds,
                  trainer_straggler_cause(s->computed[slowest], s->starved[slowest],
                                          median_but(s, slowest, own_time), cause),
                  s->can_balance ? "; --balance gives it fewer samples" : "");

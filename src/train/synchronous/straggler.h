@@ -23,6 +23,7 @@ typedef struct trainer_straggler {
     bool can_balance; /* set after open: the warning names --balance */
     const uint64_t
         *shares; /* likewise, borrowed: each rank's samples in a step; NULL: equal */
+    const int *job_ranks; /* see tally_job_ranks */
 } trainer_straggler;
 
 /* window: seconds over which ranks are compared, at least. */

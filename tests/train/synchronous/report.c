@@ -79,7 +79,9 @@ static void expect_sentence(const tally_real *w, const tally_real *g, const char
     step_report_fill(&all[0], &layout, zero, zero, &good);
     step_report_fill(&all[1], &layout, w, g, &bad);
     step_report_fill(&all[2], &layout, zero, zero, &bad);
-    expect_fail(step_report_read(all, 3, 17, &layout), DIVERGED, words);
+    expect_fail(step_report_read(all, 3, (int[]){7, 7, 7}, 17, &layout), DIVERGED,
+                "rank 7: ");
+    expect_fail(step_report_read(all, 3, NULL, 17, &layout), DIVERGED, words);
     cr_assert(strstr(tally_error_sentence(), "rank 1: the loss of step 17 is inf") !=
               NULL);
     cr_assert(tally_error_agreed());
@@ -108,7 +110,7 @@ Test(report, a_loss_that_is_no_number_has_no_sign)
     step_report mine = {0};
 
     step_report_fill(&mine, &layout, zero, zero, &bad);
-    expect_fail(step_report_read(&mine, 1, 3, &layout), DIVERGED,
+    expect_fail(step_report_read(&mine, 1, NULL, 3, &layout), DIVERGED,
                 "the loss of step 3 is nan (");
     tally_layout_close(&layout);
 }
