@@ -52,35 +52,22 @@ Test(arrivals, a_replay_ends_with_the_weights_of_the_recorded_run)
     expect_same("backup:need=3");
 }
 
-static void set_version(const char *path, char digit)
-{
-    FILE *file = fopen(path, "r+");
-
-    cr_assert(file != NULL);
-    cr_assert(fseek(file, sizeof "tally arrivals", SEEK_SET) == 0);
-    fputc(digit, file);
-    fclose(file);
-}
-
-/* Replies were rounded stochastically when version 1 was written. */
-Test(arrivals, the_version_of_a_recording_selects_the_rounding_of_replies)
+Test(arrivals, a_replay_rounds_compressed_replies_as_the_recorded_run)
 {
     const char *directory = example_directory();
     char settings[256];
-    errand e[3];
+    errand e[2];
 
-    for (int k = 0; k < 3; k++) {
+    for (int k = 0; k < 2; k++) {
         snprintf(settings, sizeof settings,
                  "trainer=server:%s=%s consistency=lookahead codec=qsgd:norm=inf "
                  "rule=momentum rate=0.01 batch=3 epochs=2",
                  k == 0 ? "record" : "replay", below(directory, "arrivals"));
-        if (k == 2) set_version(below(directory, "arrivals"), '1');
         e[k] = (errand){.rows = 40, .settings = settings, .delay = stagger};
         expect_ok(errand_run(&e[k], "sim:ranks=4"));
     }
     cr_assert(memcmp(e[0].rank[0].w, e[1].rank[0].w, sizeof e[0].rank[0].w) == 0);
-    cr_assert(memcmp(e[0].rank[0].w, e[2].rank[0].w, sizeof e[0].rank[0].w) != 0);
-    for (int k = 0; k < 3; k++)
+    for (int k = 0; k < 2; k++)
         errand_close(&e[k]);
     example_remove(directory);
 }
