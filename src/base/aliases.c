@@ -207,7 +207,6 @@ static const tally_alias aliases[] = {
     {TALLY_ALIAS_KEY, false, "label_flip", "rows",       .advice = tally_alias_deleted},
     {TALLY_ALIAS_KEY, false, "straggler",  "rows",       .advice = tally_alias_deleted},
     {TALLY_ALIAS_KEY, false, "admm",       "uneven",     .advice = tally_alias_deleted},
-    {TALLY_ALIAS_KEY, false, "server",     "spread",     .advice = tally_alias_deleted},
     {TALLY_ALIAS_KEY, false, "hosted",     "guard",      .advice = tally_alias_deleted},
     {TALLY_ALIAS_KEY, false, "hosted",     "patience",   .advice = tally_alias_deleted},
     {TALLY_ALIAS_KEY, false, "gather",     "table",      .advice = tally_alias_deleted},

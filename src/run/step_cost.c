@@ -5,8 +5,6 @@
 #include "base/allocation.h"
 #include "base/declaration.h"
 #include "base/scalar.h"
-#include "parallel/partition/shards.h"
-#include "run/elastic/supervision.h"
 #include "run/rows/exchange.h"
 #include "run/setup/batch_norm.h"
 #include "run/setup/buckets.h"
@@ -14,25 +12,12 @@
 #include "train/pipeline/cost.h"
 
 #include <math.h>
-#include <stdlib.h>
 
 void run_describe_statistics(const tally_run *run, cost_job *job)
 {
     if (job->sizes.norm_layers == 0) return;
     job->local_statistics[false] = run_batch_norm_is_local(run, false);
     job->local_statistics[true] = run_batch_norm_is_local(run, true);
-}
-
-/* Spreading renumbers the ranks.  Private files and an elastic job's checkpoints rely on their
- * numbers, and so does a Byzantine attack, which must not name a server. */
-bool run_may_spread_servers(const tally_config *o)
-{
-    const tally_attack_ops *attack =
-        o->attack ? (const void *)tally_spec_member(&tally_attack_family, o->attack)
-                  : NULL;
-
-    return !tally_spec_provides(&tally_shards_family, o->shards, "private_files") &&
-           (!attack || attack->delay) && !getenv(TALLY_SUPERVISION);
 }
 
 tally_status run_step_cost(cost_job job, step_cost *cost)
@@ -49,7 +34,6 @@ tally_status run_step_cost(cost_job job, step_cost *cost)
 
     TALLY_TRY(run_bucket_bytes(job.options, &bucket));
     job.buckets = bucket && vector ? tally_divide_up(vector, bucket) : 1;
-    job.spreads_servers = run_may_spread_servers(job.options);
     job.shares_statistics =
         !job.local_statistics[run_compresses_gradients(job.options)];
     TALLY_TRY(train_cost(&job, cost));

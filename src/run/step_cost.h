@@ -26,7 +26,4 @@ tally_status run_pipeline_batches(const cost_job *job, pipeline_batches *batches
  * messages of a pass.  Local. */
 tally_status run_pipeline_seconds(const cost_job *job, double update, double *seconds);
 
-/* Whether the hosts may take dedicated servers in turn; see run/auto/hosts.h. */
-bool run_may_spread_servers(const tally_config *o);
-
 #endif

@@ -51,7 +51,7 @@ typedef struct cost_job {
     /* Set by run/step_cost.h. */
     bool local_statistics[2]; /* without compression, and with it */
     size_t buckets;
-    bool shares_statistics, spreads_servers;
+    bool shares_statistics;
     bool sends_rows; /* of the table; the buckets then hold the other tensors */
 } cost_job;
 

@@ -14,8 +14,8 @@
 #include "comm/progress.h"
 #include "comm/subset.h"
 #include "run/config/precedence.h"
+#include "run/elastic/supervision.h"
 #include "run/internals.h"
-#include "run/step_cost.h"
 #include "train/server/server.h"
 
 #include <stdlib.h>
@@ -137,8 +137,7 @@ tally_status auto_spread_servers(tally_run *run, tally_status earlier)
     if (!run->trainer || run->objective || run->like ||
         (earlier && tally_error_agreed()) ||
         !tally_provides(&run->trainer->about, run->trainer_options, "spread_servers") ||
-        run->holders == 1 || run->holders == c->size || !auto_allows_fewer_hosts(run) ||
-        !run_may_spread_servers(run->options) ||
+        run->holders == 1 || run->holders == c->size || getenv(TALLY_SUPERVISION) ||
         tally_provides(&c->ops->about, NULL, "virtual_ranks"))
         return earlier;
     TALLY_TRY(tally_agree(c, earlier));

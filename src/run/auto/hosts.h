@@ -26,7 +26,7 @@ tally_status auto_rejoin(const tally_run *run, tally_status status);
 tally_status auto_open_hosts(tally_run *run, tally_comm *sorted);
 void auto_close_hosts(tally_run *run);
 
-/* Once the trainer has its roles: renumbers the ranks of such a run, so that the first ones,
+/* Once the trainer has its roles: renumbers the ranks under --trainer.spread, so that the first ones,
  * which serve, are on different hosts.  earlier: how the setup has ended so far.  Collective. */
 tally_status auto_spread_servers(tally_run *run, tally_status earlier);
 

@@ -205,7 +205,7 @@ static auto_plan with_best_servers(const auto_conditions *c, tally_config o,
         auto_keep_better(&best, with_best_rounds(c, o, plan));
     for (plan.servers = 2; c->may_dedicate && plan.servers <= ranks / 2;
          plan.servers += (plan.servers + 3) / 4) {
-        snprintf(trainer, sizeof trainer, "server:servers=%d", plan.servers);
+        snprintf(trainer, sizeof trainer, "server:servers=%d,spread=1", plan.servers);
         auto_keep_better(&best, with_best_rounds(c, o, plan));
     }
     return best;

@@ -5,6 +5,7 @@
 
 #include "base/option.h"
 #include "base/spec/pairs.h"
+#include "run/elastic/supervision.h"
 #include "run/plan/job.h"
 #include "run/rates.h"
 #include "train/admm/plan/layout.h"
@@ -127,6 +128,19 @@ static const char *why_fixed(const plan_job *j, bool has_rules, bool rate_is_for
                : NULL;
 }
 
+/* Spreading renumbers the ranks.  A program may rely on their numbers, and so do an elastic job's
+ * checkpoints and a Byzantine attack, which must not name a server. */
+static bool spreads_servers(const plan_job *j)
+{
+    const settings *s = j->settings;
+    const tally_attack_ops *attack = (const void *)plan_choice(j, "attack")->member;
+
+    return plan_is_new_option(s, "trainer") && !s->request.keeps_tensors &&
+           j->recipe.get(&j->recipe, "trainer.servers") > 1 &&
+           !plan_has(j, "private_files") && (!attack || attack->delay) &&
+           !getenv(TALLY_SUPERVISION);
+}
+
 static void choose_for_optimizer(plan_job *j, bool rate_is_for_sgd)
 {
     settings *s = j->settings;
@@ -170,6 +184,8 @@ static void choose_for_optimizer(plan_job *j, bool rate_is_for_sgd)
             r->choose(r, "trainer.computes", "false",
                       "the server's own shard would count most");
     }
+    if (spreads_servers(j))
+        r->choose(r, "trainer.spread", "1", "each server needs a link of its own");
     if (!model_says_sync(j))
         r->choose(r, "batch_norm", "auto",
                   "local statistics if gradients are compressed");

@@ -257,7 +257,7 @@ static void divide_compute(traffic *t, double mean, double first_rank_speed)
 
 /* ---- the options ---- */
 
-static tally_status read_roles(const tally_server *o, bool is_spread, traffic *t)
+static tally_status read_roles(const tally_server *o, traffic *t)
 {
     const int ranks = t->net->ranks;
     char *end;
@@ -272,7 +272,7 @@ static tally_status read_roles(const tally_server *o, bool is_spread, traffic *t
             o->servers, ranks, ranks);
     t->servers = (int)servers;
     t->workers = ranks - t->servers;
-    t->hosts = servers > 1 && is_spread ? server_count_hosts(t->net) : 1;
+    t->hosts = servers > 1 && o->spread >= 1 ? server_count_hosts(t->net) : 1;
     return TALLY_OK;
 }
 
@@ -312,7 +312,7 @@ int server_count_workers(const void *chosen, const char *consistency, int ranks)
 {
     traffic t = {.net = &(tally_network){.ranks = ranks}};
 
-    if (!read_roles(chosen, false, &t) && !read_consistency(consistency, chosen, &t))
+    if (!read_roles(chosen, &t) && !read_consistency(consistency, chosen, &t))
         return t.workers;
     tally_error_clear();
     return 0;
@@ -381,7 +381,7 @@ tally_status server_cost(const void *chosen, const cost_job *job, step_cost *cos
                  .max_lead = server_max_lead(o),
                  .shares_links = job->pass > 0 && !job->is_modeled};
 
-    TALLY_TRY(read_roles(o, job->spreads_servers, &t));
+    TALLY_TRY(read_roles(o, &t));
     const size_t slice = tally_divide_up(job->sizes.weights, (size_t)t.servers);
 
     t.push = (double)(slice * sizeof(tally_real));

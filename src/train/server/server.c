@@ -32,8 +32,11 @@ enum { NEAR_SHARED, NEAR_MESSAGES };
 static const tally_option options[] = {
     TALLY_OPTION(
         TEXT, tally_server, servers, "1", NULL,
-        "number of dedicated server ranks, which the hosts take in turn; all: every "
-        "rank serves and works"),
+        "number of dedicated server ranks, from rank 0; all: every rank serves and "
+        "works"),
+    TALLY_OPTION(
+        REAL, tally_server, spread, NULL, "[0, 1]",
+        "1: the hosts take the dedicated servers in turn, and the ranks are renumbered, except virtual or elastic ones, or under a program's own objective; default: 1 in a new run"),
     TALLY_OPTION(
         CHOICE, tally_server, computes, "auto", "auto|true|false",
         "whether a single server also computes gradients; auto: with the consistency models lookahead and local_sgd"),
@@ -257,10 +260,10 @@ static tally_status open(tally_run *run)
     if (run->attack.lies && !run->attack.ops->delay &&
         run->comm->rank < run->comm->size - run->workers)
         return TALLY_FAIL(
-            OPTION, "attack %s: rank %d is a server; the workers are ranks %d to %d",
-            run->attack.ops->about.name, tally_job_rank(run->comm, run->comm->rank),
-            tally_job_rank(run->comm, run->holders),
-            tally_job_rank(run->comm, run->comm->size - 1));
+            OPTION, "attack %s: rank %d is a server; the workers are ranks %d to %d%s",
+            run->attack.ops->about.name, run->comm->rank, run->holders,
+            run->comm->size - 1,
+            job.options->spread >= 1 ? " if you add --trainer.spread 0" : "");
     if (run->comm->rank == 0) TALLY_TRY(check_replay(&job));
     TALLY_TRY(server_plugins_open(&job));
     return tally_store_open_state(&job, &run->trainer_state);
@@ -359,7 +362,9 @@ static const char declaration[] =
     "if damp=hinge uses after\n"
     "if servers=1 uses computes\n"
     "if !servers=1 !max_lead=0 rejects .max_lead: it limits a single server that also computes; use --trainer.servers 1\n"
-    "if !servers=1|all provides spread_servers\n"
+    "if spread=1 rejects private_files: its ranks must keep their hosts' files; use --trainer.spread 0\n"
+    "if spread=1 provides spread_servers\n"
+    "if !servers=1|all uses spread\n"
     "if compensate=constant|adaptive uses lambda\n"
     "if compensate=adaptive uses keep\n"
     "if !shared_weights rejects shared_proposal: the optimizer needs its state on "

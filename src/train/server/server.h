@@ -33,6 +33,7 @@ typedef struct server_program {
 
 typedef struct tally_server { /* options of the trainer */
     char *servers;            /* a number of ranks that only serve, or "all" */
+    double spread;            /* run/auto/hosts.c; NaN if it is not given */
     int computes;             /* whether a single server is also a worker */
     double max_lead;          /* store/fair_share.c; NaN if it is not given */
     double flops, nap;

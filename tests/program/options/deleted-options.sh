@@ -19,7 +19,6 @@ comm hosted:ranks=3 patience 5
 attack straggler:ranks=1 rows 1
 attack label_flip:ranks=1 rows 0
 trainer admm:method=pdadmm uneven true
-trainer server:servers=2 spread 1
 exchange gather:form=all table whole
 END
 expect 2 "remove it" "$TALLY" predict run new.csv --omit-node

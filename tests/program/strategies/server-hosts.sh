@@ -16,10 +16,8 @@ is_predicted() {
     plan "$@"
     holds "0.7 < $(sed -n 's/^expected time: \([0-9.]*\).*/\1/p' "$work/dry") / seconds < 1.3"
 }
-# An attack names ranks by their numbers, so its servers stay on the first host.
-attack=(--attack "sign_flip:ranks=4,factor=0.001")
-train "${servers[@]}" --comm $nodes "${attack[@]}"
-is_predicted "${servers[@]}" --comm $nodes "${attack[@]}"
+train "${servers[@]}" --comm $nodes --trainer.spread 0
+is_predicted "${servers[@]}" --comm $nodes --trainer.spread 0
 together=$(seconds)
 train "${servers[@]}" --comm $nodes --output "$work/spread"
 is_predicted "${servers[@]}" --comm $nodes
@@ -27,11 +25,15 @@ holds "seconds < 0.5 * $together"
 train --resume "$work/spread" --comm $nodes --steps 40
 holds "seconds < 0.5 * $together"
 
+# A run without the key keeps its servers on the first host.
+train "${servers[@]}" --comm $nodes --output "$work/old" --attack sign_flip:ranks=4,factor=0.001
+train --resume "$work/old" --comm $nodes --steps 40
+holds "seconds > 0.8 * $together and 'spread' not in options['trainer']"
+
 # The placement changes no result, and no server sits behind a slow link.
-loss=()
-for comm in sim:ranks=16 $nodes; do
-    train "${servers[@]}" --comm "$comm" --consistency bsp
-    loss+=("$(field test_loss <"$work/json")")
+for spread in 0 1; do
+    train "${servers[@]}" --comm $nodes --consistency bsp --trainer.spread $spread
+    loss[spread]=$(field test_loss <"$work/json")
 done
 [ "${loss[0]}" = "${loss[1]}" ] || fail "bsp ends with ${loss[*]}"
 train "${servers[@]}" --comm $nodes,slow_node=3,slow_factor=10
@@ -45,6 +47,12 @@ train "${servers[@]}" --comm $nodes --consistency bsp --attack straggler:ranks=1
 holds 'seconds > 20'
 train "${servers[@]}" --comm $nodes --consistency bsp --attack straggler:ranks=4,seconds=1
 holds 'seconds < 10'
+
+# The messages of a resumed run, which has stored the key.
+! "$TALLY" train --resume "$work/spread" --comm $nodes --attack sign_flip:ranks=4 2>"$work/said" || fail "a server lies"
+grep -q "ranks 4 to 15 if you add --trainer.spread 0" "$work/said" || fail "$(cat "$work/said")"
+train --resume "$work/spread" --comm $nodes --steps 44 --trainer.servers 1
+grep -q "spread=1 has no effect with servers=1:" "$work/said" || fail "$(cat "$work/said")"
 
 # ---- one rank per host ----
 
