@@ -34,7 +34,7 @@ static void set(migration *m, json_t *object, const char *key, json_t *value)
     m->lacks_memory |= json_object_set_new(object, key, value) != 0;
 }
 
-static bool has(const json_t *object, const char *key)
+static bool has_key(const json_t *object, const char *key)
 {
     return json_object_get(object, key) != NULL;
 }
@@ -125,10 +125,11 @@ static void migrate_graph(migration *m)
  * label tables.  A published model's schema has "aliases" instead of "reader". */
 static void migrate_images(migration *m)
 {
-    if (!has(m->schema, "picture")) return;
-    if (!has(m->schema, "reader") && !has(m->schema, "aliases")) {
+    if (!has_key(m->schema, "picture")) return;
+    if (!has_key(m->schema, "reader") && !has_key(m->schema, "aliases")) {
         set(m, m->schema, "split_by", json_string("resized"));
-        m->may_read_other_rows |= has(m->schema, "fit"); /* only image files have it */
+        m->may_read_other_rows |=
+            has_key(m->schema, "fit"); /* only image files have it */
     }
     json_object_del(m->schema, "reader");
     json_object_del(m->schema, "label_files");
@@ -140,14 +141,15 @@ static void migrate_images(migration *m)
  * 4 (1.0) read the names of months.  Up to 0.7, small tables had another reader, and no "input_bytes". */
 static void migrate_table(migration *m)
 {
-    json_t *table = has(m->schema, "columns")
+    json_t *table = has_key(m->schema, "columns")
                         ? m->schema
                         : json_object_get(json_object_get(m->schema, "graph"), "table");
     const json_int_t version = json_integer_value(json_object_get(table, "version"));
 
-    m->clears_data_hash |= has_source(m, "csv") && !has(table, "input_bytes");
+    m->clears_data_hash |= has_source(m, "csv") && !has_key(table, "input_bytes");
     if (!json_is_object(table)) return;
-    m->may_read_other_rows |= has(table, "input_bytes") && !has(table, "groups_files");
+    m->may_read_other_rows |=
+        has_key(table, "input_bytes") && !has_key(table, "groups_files");
     if (version < 2) set(m, table, "cells", json_string("text"));
     if (version < 3) set(m, table, "unclear_dates", json_string("missing"));
     if (version < 4) set(m, table, "dates", json_string("numeric"));
@@ -161,13 +163,13 @@ static void migrate_texts(migration *m)
 {
     const char *hash = tally_json_text_at(m->schema, "tokenizer");
 
-    if (has(m->schema, "chat") && !has(m->schema, "chat_settings"))
+    if (has_key(m->schema, "chat") && !has_key(m->schema, "chat_settings"))
         set(m, m->schema, "chat_is_guessed", json_true());
-    if (has(m->schema, "folder") ? !has(m->schema, "settings")
-                                 : *hash && !strchr(hash, '-'))
+    if (has_key(m->schema, "folder") ? !has_key(m->schema, "settings")
+                                     : *hash && !strchr(hash, '-'))
         set(m, m->schema, "basic_tokenizer", json_true());
     if (!has_source(m, "jsonl") && !has_source(m, "labeled_text")) return;
-    m->may_read_other_rows |= !has(m->schema, "reader");
+    m->may_read_other_rows |= !has_key(m->schema, "reader");
     json_object_del(m->schema, "reader");
 }
 
@@ -179,12 +181,12 @@ static void migrate_files(migration *m)
         "csv", "libsvm", "jsonl", "labeled_text", "text", "tokenized", "pictures"};
     json_t *files = json_object_get(m->description, "files");
     const char *version = tally_json_text_at(m->description, "version");
-    const bool is_early = files ? has(files, "legacy") : strcmp(version, "0.8") < 0;
+    const bool is_early = files ? has_key(files, "legacy") : strcmp(version, "0.8") < 0;
 
     for (size_t i = 0; i < sizeof sources / sizeof *sources; i++)
         m->may_read_other_rows |= is_early && has_source(m, sources[i]);
     m->may_read_other_rows |=
-        has(m->schema, "unit_bytes") && !has(m->schema, "groups_files");
+        has_key(m->schema, "unit_bytes") && !has_key(m->schema, "groups_files");
     json_object_del(m->schema, "groups_files");
     json_object_del(m->description, "dealt");
     json_object_del(files, "legacy");
@@ -195,7 +197,7 @@ static void migrate_files(migration *m)
 /* The first ones, of commit de9f6b6, do not name their permutation of the weights.  No export has a "version". */
 static void migrate_export(migration *m)
 {
-    if (!has(m->description, "version") && !has(m->description, "torch_order"))
+    if (!has_key(m->description, "version") && !has_key(m->description, "torch_order"))
         set(m, m->description, "torch_order", json_integer(1));
 }
 
