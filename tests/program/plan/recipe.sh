@@ -56,7 +56,8 @@ for strategy in allreduce vote async sparseloco; do
     resolves 4 "epochs=1[01][0-9] schedule=cosine.*restart=.*" --data table.csv --label label --strategy $strategy
     resolves 4 "epochs=1[01][0-9] schedule=cosine.*restart=.*" --data table.csv --label label --strategy $strategy --lr 0.003
 done
-resolves 32 "batch=8" --data digits --model 'file:lines=dense out=16;batch_norm;relu;dense' --strategy async
+resolves 32 "batch=8" --data digits --model 'file:lines=dense out=16;batch_norm;relu;dense' --strategy async \
+    --comm.gap 2e-6 --comm.tcp 0 # on such a link, all hosts work
 
 # ---- large batches ----
 
