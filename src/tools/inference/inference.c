@@ -300,10 +300,11 @@ tally_status tally_inference_load(tally_inference *m, const tally_source *s)
 
 /* ---- the public functions ---- */
 
-/* The data of a run without a schema may have one. */
+/* The data supplies the schema that a run lacks, or completes one that has no sizes. */
 static tally_status load_for_data(tally_inference *m, const tally_source *data)
 {
     if (!data->schema || !*data->schema) return tally_inference_load(m, data);
+    json_decref(m->schema);
     m->schema = json_loads(data->schema, 0, NULL);
     if (!m->schema) return TALLY_FAIL(MEMORY, "no memory for a schema");
     TALLY_TRY(read_schema(m));
@@ -315,8 +316,13 @@ static tally_status load(tally_inference *m)
     tally_source data = {0};
 
     assert(m && m->run.options);
-    if (m->schema) return tally_inference_load(m, &m->source);
-    TALLY_TRY(tally_source_open_as(&data, m->run.options->data, ""));
+    if (m->schema && (m->kind != TALLY_INPUT_FEATURES || m->source.features))
+        return tally_inference_load(m, &m->source);
+    TALLY_SCOPED char *stored =
+        m->schema ? json_dumps(m->schema, JSON_COMPACT) : strdup("");
+
+    if (!stored) return TALLY_FAIL(MEMORY, "no memory for a schema");
+    TALLY_TRY(tally_source_open_as(&data, m->run.options->data, stored));
     tally_status status = load_for_data(m, &data);
     tally_source_close(&data);
     return status;

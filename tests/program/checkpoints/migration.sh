@@ -105,6 +105,12 @@ says "needs a validation set"
 succeed train --init-from blocks --data "$data" --validation-data 7/data/test/part-000.csv --steps 1 --json
 [ -n "$(field validate_loss <out)" ] || fail "a validation file is not used: $(<out)"
 
+# ---- a graph without a schema takes its sizes from the data, and so does its export ----
+graph=$tests/compat/8/runs/graph-without-schema
+env -C "$tests/compat" "$TALLY" export "$graph" -o "$work/graph.safetensors" 2>err || fail "the export of a graph: $(<err)"
+env -C "$tests/compat" "$TALLY" eval "$work/graph.safetensors" --json >out 2>err || fail "its evaluation: $(<err)"
+within 1e-5 "$(field loss <out)" "$(field test_loss <"$graph.json")" || fail "the exported graph scores $(<out)"
+
 # ---- a malformed schema is no lack of memory ----
 mkdir malformed
 echo '{"format": "tally run 1", "options": {"data": "digits"}, "schema": {"graph": {"table": 5}}}' >malformed/manifest.json
