@@ -56,10 +56,10 @@ typedef struct scenario {
     double timeout;     /* of --timeout; 0: the default, 600 s without progress */
     double max_silence; /* 0: the timeout */
     double stall;       /* --stall-timeout; 0: no rank asks for warnings */
-    bool heartbeats;    /* to rank 0 */
-    int servers;    /* the first so many ranks get heartbeats, and need each other */
-    bool needs_all; /* a dead rank ends the run */
-    bool is_killed; /* the launcher ends all ranks once one has exited */
+    int servers;     /* the first so many ranks get heartbeats, and need each other */
+    bool heartbeats; /* to rank 0 */
+    bool needs_all;  /* a dead rank ends the run */
+    bool is_killed;  /* the launcher ends all ranks once one has exited */
     uint8_t kernel_size; /* a rank sees the processes of a host of so many; 0: all */
     int loss_percent;
     int host_size; /* datagrams pass only within hosts of so many ranks; 0: everywhere */
