@@ -52,6 +52,8 @@ fast = "--link 25gbit,2us"
 assert seconds(f"{fast} --threads 8") < seconds(f"{fast} --threads 1") / 2
 assert seconds(fast) == seconds(f"{fast} --threads 1") == seconds(f"{fast},rdma") < seconds(f"{fast},tcp") / 1.1
 assert seconds("--link 1gbit,50us,rdma") < seconds("--link 1gbit,50us") / 1.05
+# On a slow link, a message's 90 bytes of headers take longer than the default gap.
+assert seconds("--link 1mbit,20ms") == seconds("--link 1mbit,20ms --comm.gap 720e-6") > seconds("--link 1mbit,20ms --comm.gap 10e-6")
 measured = f"bench exchange --parameters 100k --batch-size 1 --hosts 4 --strategy vote {fast} --comm sim:clock=flops --json"
 bare, whole = (json.loads(tally(f"{measured} {flag}").stdout)["rows"][0]["step_ms"] for flag in ("--bare", ""))
 assert bare < whole / 2, (bare, whole)

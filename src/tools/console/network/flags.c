@@ -123,6 +123,8 @@ static tally_status set_link(tally_run *run, const char *text)
     TALLY_TRY(tally_link_cost_parse("--link", text, &link));
     TALLY_TRY(set_key(run, "link", "alpha", link.alpha));
     TALLY_TRY(set_key(run, "link", "beta", link.beta));
+    if (!cli_network_gives_key(run, "gap"))
+        TALLY_TRY(set_key(run, "link", "gap", link.gap));
     return set_protocol(run, text);
 }
 
