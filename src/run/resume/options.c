@@ -1,11 +1,11 @@
 /* options.c — gives a continued run its stored options.
  *
- * --resume, an elastic restart and recovery in place all load every stored option.  A run also
+ * --resume and an elastic restart load every stored option.  A run also
  * stores the flags that it was given, as they were typed.  What a flag of a later command does:
  *
  *     it repeats a stored flag           nothing, so the values derived from it stay; but if a flag that
  *                                        used to override it is gone, it counts as changed
- *     it names the stored member again   sets its keys, and resets those that an earlier flag gave (stored_keys.c)
+ *     it names the stored member again   sets its keys, and resets some that an earlier flag gave (stored_keys.c)
  *     otherwise                          overrides the stored option, unless ignored_flags.c refuses that;
  *                                        method.c has the options that are then derived again */
 

@@ -9,6 +9,24 @@
 #include <stdio.h>
 #include <string.h>
 
+/* Hyperparameters change only if a flag names them.  Other keys end with the flag that gave them. */
+static bool is_hyperparameter(const char *option, const char *key)
+{
+    static const char *const keys[][2] = {
+        {"rule",     "beta beta1 beta2 epsilon decay l2 output_ratio adamw_ratio tensors"},
+        {"schedule", "hold"                                                              },
+        {"mix",      "every residual last"                                               },
+        {"outer",    "beta"                                                              },
+        {"codec",    "k"                                                                 },
+        {"exchange", "back decay"                                                        },
+    };
+
+    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
+        if (strcmp(keys[i][0], option) == 0)
+            return tally_config_field_is_of(key, keys[i][1]);
+    return false;
+}
+
 static bool has_given(const json_t *flags, const char *option,
                       const tally_about *member, const tally_option *key)
 {
@@ -47,7 +65,9 @@ tally_status stored_keys_keep(settings *s, setting *x, const json_t *flags)
         const tally_substring value = tally_spec_value(NULL, stored, key->name);
 
         if (!value.at || tally_spec_value(member, x->value, key->name).at ||
-            has_given(flags, x->name, member, key) || strcmp(key->name, "lines") == 0)
+            strcmp(key->name, "lines") == 0 ||
+            (has_given(flags, x->name, member, key) &&
+             !is_hyperparameter(x->name, key->name)))
             continue;
         const int bracket = value.at[-1] == '(';
 
