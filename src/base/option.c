@@ -238,7 +238,7 @@ static bool accepts_deleted(const tally_about *about, const char *name,
         if (!atomic_flag_test_and_set(&has_warned))
             fprintf(
                 stderr,
-                "warning: %s:%s=%s always applies; the option was deleted, so remove it\n",
+                "tally: warning: %s:%s=%s always applies; the option was deleted, so remove it\n",
                 about->name, name, value);
         return true;
     }

@@ -9,6 +9,7 @@
 
 #include "tools/console/arguments.h"
 
+#include "base/aliases.h"
 #include "base/file.h"
 #include "base/option.h"
 #include "base/spec/pairs.h"
@@ -38,6 +39,8 @@ typedef struct reader {
     int settings;       /* so far */
     char section[64];   /* of the last [NAME] line */
     char derived[1024]; /* the rest of such a comment in the last line, or "" */
+    char deleted[256];  /* the deleted keys so far, each after ", " */
+    bool is_refused;    /* for one of them */
     tally_run *run;
 } reader;
 
@@ -71,6 +74,27 @@ static char *trim(char *text)
     return text;
 }
 
+/* Notes the deleted keys of a spec, so that one message names all of a file.  Returns whether one is refused. */
+static bool note_deleted_keys(reader *r, const char *spec)
+{
+    char member[TALLY_LABEL_MOST];
+    size_t used = strlen(r->deleted);
+    bool is_refused = false;
+
+    snprintf(member, sizeof member, "%.*s", (int)strcspn(spec, ":"), spec);
+    for (const tally_alias *a = NULL;
+         (a = tally_alias_next(TALLY_ALIAS_KEY, member, a));) {
+        const tally_substring value = tally_spec_value(NULL, spec, a->alias);
+
+        if (a->advice != tally_alias_deleted || !value.at) continue;
+        tally_text_append(r->deleted, sizeof r->deleted, &used, ", %s (line %d)",
+                          a->alias, r->line);
+        is_refused |= !a->accepted || !tally_substring_is(value, a->accepted);
+    }
+    r->is_refused |= is_refused;
+    return is_refused;
+}
+
 static tally_status set_pair(reader *r, const char *name, const char *text)
 {
     TALLY_SCOPED_STRBUF value = {0};
@@ -88,6 +112,7 @@ static tally_status set_pair(reader *r, const char *name, const char *text)
     TALLY_TRY(tally_config_from(r->run, TALLY_FROM_FILE, where));
     if (tally_file_value_parse(text, &value))
         return TALLY_FAIL(OPTION, "%s: %s", where, tally_error_sentence());
+    if (note_deleted_keys(r, tally_strbuf_text(&value).at)) return TALLY_OK;
     return set(r->run, name, tally_strbuf_text(&value).at);
 }
 
@@ -159,6 +184,9 @@ static tally_status read_pairs(reader *r, const char *bytes, size_t n)
         at += length;
         at += *at == '\r' && at[1] == '\n' ? 2 : 1;
     }
+    if (r->is_refused)
+        return TALLY_FAIL(OPTION, "%s has deleted options, so remove them: %s", r->path,
+                          r->deleted + 2);
     return tally_config_from(r->run, TALLY_FROM_COMMAND, NULL);
 }
 

@@ -9,7 +9,7 @@ job=(train --data digits --model mlp:hidden=8 --steps 2 --threads 1)
 while read -r option spec key value; do
     words="has no option $key; it was deleted, so remove it"
     printf 'comm = sim:ranks=3\n%s = %s,%s=%s\n' "$option" "$spec" "$key" "$value" | tac | sort -u -k 1,1 >old.ini
-    expect 2 "$words" "$TALLY" "${job[@]}" old.ini
+    expect 2 "deleted options, so remove them: $key .line" "$TALLY" "${job[@]}" old.ini
     expect 2 "$words" "$TALLY" "${job[@]}" --comm sim:ranks=3 "--$option" "$spec" "--$option.$key" "$value"
 done <<'END'
 comm sim:ranks=3 overheads 0
@@ -21,11 +21,15 @@ attack label_flip:ranks=1 rows 0
 trainer admm:method=pdadmm uneven true
 exchange gather:form=all table whole
 END
+printf 'comm = sim:ranks=3,congestion=1,overheads=1\nlr = 0.1\ntrainer = admm:uneven=true,groups=0\n' >old.ini
+expect 2 "remove them: overheads .line 1., congestion .line 1., uneven .line 3.$" "$TALLY" "${job[@]}" old.ini
 expect 2 "remove it" "$TALLY" predict run new.csv --omit-node
 expect 2 "remove it" "$TALLY" bench predict --own-links
 
 # This value says what the simulator does anyway.
 expect 0 "warning: .*overheads=1 .*remove it" "$TALLY" "${job[@]}" --comm sim:ranks=2,overheads=1
+echo "comm = sim:ranks=2,overheads=1" >old.ini
+expect 0 "warning: .*overheads=1 .*remove it" "$TALLY" "${job[@]}" old.ini
 
 # The keys are in the options, and in the flags as parts of a spec and by themselves.
 cp -r --no-preserve=mode "$compat/11/runs/modeled-overheads" run
