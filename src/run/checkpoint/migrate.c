@@ -76,6 +76,10 @@ static void migrate_options(migration *m)
         const char *text = json_is_string(spec) ? json_string_value(spec) : "";
 
         snprintf(member, sizeof member, "%.*s", (int)strcspn(text, ":"), text);
+        /* Before 0.5, Muon had no state for AdamW. */
+        if (strcmp(member, "muon") == 0 && strchr(text, ':') &&
+            !tally_spec_has_key(text, "tensors"))
+            set(m, m->options, option, json_sprintf("%s,tensors=all", text));
         for (const tally_alias *a = NULL;
              (a = tally_alias_next(TALLY_ALIAS_KEY, member, a));) {
             if (a->advice != tally_alias_deleted) continue;

@@ -146,54 +146,6 @@ const char *tally_settings_strategy(const settings *s, const char *name)
     return strategy ? strategy->value : NULL;
 }
 
-/* Keys that came with a default which changes what their member computes. */
-static const struct {
-    const char *member, *key, *earlier;
-} added_keys[] = {
-    {"muon", "tensors", "all"}
-};
-
-static bool names_member(const char *spec, const char *member)
-{
-    const size_t n = strlen(member);
-
-    return strncmp(spec, member, n) == 0 && (spec[n] == ':' || spec[n] == '\0');
-}
-
-/* The spec of the run being resumed if it names that member, or NULL. */
-static const char *recorded_spec(const settings *s, const tally_option *o,
-                                 const char *member)
-{
-    for (const setting *x = s->at; s->count && x < s->at + s->count; x++)
-        if (x->origin == TALLY_FROM_MANIFEST && strcmp(x->name, o->name) == 0 &&
-            names_member(x->value, member))
-            return x->value;
-    return NULL;
-}
-
-/* A resumed run keeps its value of such a key, or else the earlier behavior.  So does a program
- * with its own objective, whose checkpoints record no options. */
-static void keep_earlier_defaults(const settings *s, const tally_option *o,
-                                  char spec[TALLY_SPEC_MOST])
-{
-    for (size_t i = 0; i < sizeof added_keys / sizeof *added_keys; i++) {
-        const char *key = added_keys[i].key;
-        tally_substring value = {added_keys[i].earlier, strlen(added_keys[i].earlier)};
-        const char *recorded = recorded_spec(s, o, added_keys[i].member);
-        size_t used = strlen(spec);
-
-        if (!names_member(spec, added_keys[i].member) ||
-            tally_spec_has_key(spec, key) ||
-            !(recorded || s->selection.facts.own_objective))
-            continue;
-        if (recorded && tally_spec_has_key(recorded, key))
-            value = tally_spec_value(NULL, recorded, key);
-        tally_text_append(spec, TALLY_SPEC_MOST, &used, "%c%s=%.*s",
-                          strchr(spec, ':') ? ',' : ':', key, (int)value.length,
-                          value.at);
-    }
-}
-
 tally_status tally_settings_spec(const settings *s, const tally_option *o,
                                  const char *otherwise, char spec[TALLY_SPEC_MOST],
                                  tally_origin *from)
@@ -209,7 +161,11 @@ tally_status tally_settings_spec(const settings *s, const tally_option *o,
     if (length >= TALLY_SPEC_MOST)
         return TALLY_FAIL(OPTION, "%s has %d characters, expected at most %d", o->name,
                           length, TALLY_SPEC_MOST - 1);
-    keep_earlier_defaults(s, o, spec);
+    /* With a program's own objective, Muon takes all tensors by default. */
+    if (s->selection.facts.own_objective && strcspn(spec, ":") == 4 &&
+        strncmp(spec, "muon", 4) == 0 && !tally_spec_has_key(spec, "tensors"))
+        snprintf(spec + length, TALLY_SPEC_MOST - (size_t)length, "%ctensors=all",
+                 spec[4] ? ',' : ':');
     return TALLY_OK;
 }
 
