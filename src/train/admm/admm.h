@@ -158,10 +158,6 @@ typedef struct admm_scalars {
     double eps;        /* mDLAM: half the width of the box */
 } admm_scalars;
 
-typedef struct admm_bytes {
-    double state, workspace;
-} admm_bytes;
-
 struct admm {
     const tally_objective *net; /* borrowed, as are its weights and its sampler */
     tally_real *w;
@@ -224,7 +220,7 @@ struct admm {
     tally_state *state; /* what a checkpoint holds; borrowed, filled by admm_keep */
     tally_slot *slots;  /* owned */
     char (*names)[TALLY_NAME_MOST]; /* owned */
-    admm_bytes *counted; /* borrowed; if set, arrays are counted instead of allocated */
+    double *counted; /* borrowed; if set, bytes are counted instead of allocated */
 };
 
 /* Whether the layer below is another rank's. */

@@ -39,7 +39,7 @@ tally_real *admm_keep(admm *a, const char *name, size_t index, size_t count)
     tally_state *s = a->state;
 
     if (a->counted) {
-        a->counted->state += (double)count * sizeof(tally_real);
+        *a->counted += (double)count * sizeof(tally_real);
         return NULL;
     }
     size_t k = s->count++;
@@ -62,7 +62,7 @@ tally_real *admm_keep_replicated(admm *a, const char *name, size_t index, size_t
 
 void *admm_workspace(admm *a, size_t count, size_t size)
 {
-    if (a->counted) a->counted->workspace += (double)count * (double)size;
+    if (a->counted) *a->counted += (double)count * (double)size;
     if (a->counted || a->arena.failed) return NULL;
     return tally_arena_allocate(&a->arena, count, size);
 }

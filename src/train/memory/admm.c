@@ -8,7 +8,7 @@
 #include "train/memory/trainers.h"
 
 static tally_status count_group(admm a, const admm_shape *shapes, size_t count,
-                                size_t samples, admm_bytes *bytes)
+                                size_t samples, double *bytes)
 {
     tally_state state = {0};
 
@@ -43,16 +43,14 @@ tally_status admm_memory_plan(const trainer_memory_job *job, const void *options
     TALLY_TRY(
         admm_partition(&a, job->options->pipeline_shares, shapes, count, samples));
     for (a.group = 0; a.group < a.groups; a.group++) {
-        admm_bytes bytes = {0};
+        double bytes = 0;
 
         a.team_size = (int)admm_group_ranks(job->ranks, a.groups, a.group).count;
         TALLY_TRY(count_group(
             a, shapes, count,
             tally_divide_up((size_t)job->samples, (size_t)a.team_size), &bytes));
-        all += a.team_size * (bytes.state + bytes.workspace);
-        if (bytes.state + bytes.workspace <= m->activations) continue;
-        m->activations = bytes.state + bytes.workspace;
-        m->private_state = bytes.state;
+        all += a.team_size * bytes;
+        if (bytes > m->activations) m->activations = bytes;
     }
     if (job->ranks > 1)
         m->surplus = m->activations - (all - m->activations) / (job->ranks - 1);

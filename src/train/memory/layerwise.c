@@ -32,7 +32,6 @@ static void count(const layerwise_plan *plan, trainer_memory *m)
 
     m->activations = (double)((plan->state_length + workspace) * sizeof(tally_real) +
                               n * n * sizeof(double));
-    m->private_state = (double)(plan->state_length * sizeof(tally_real));
     for (size_t s = 0; s < plan->stages; s++)
         m->buffers = fmax(m->buffers, link_bytes(plan, s));
 }

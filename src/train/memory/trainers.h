@@ -17,8 +17,7 @@ typedef struct trainer_memory_job {
 /* The memory of the rank that needs most, in bytes. */
 typedef struct trainer_memory {
     double gradients, activations, buffers;
-    double private_state; /* the part of those that a checkpoint holds */
-    double surplus;       /* what each other rank on its host adds less, on average */
+    double surplus; /* what each other rank on its host adds less, on average */
 } trainer_memory;
 
 /* Whether the trainer of a spec trains --model on --data in a way that is known here. */
