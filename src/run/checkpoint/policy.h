@@ -17,11 +17,6 @@ enum { TALLY_POLICY_PARTS = 14 };
 tally_checkpoint tally_policy_describe(tally_run *run,
                                        tally_part parts[TALLY_POLICY_PARTS]);
 
-/* Brings the contents of a checkpoint up to date, and describes them.  Collective over the
- * checkpoint ranks. */
-tally_status tally_policy_collect(tally_run *run, tally_part parts[TALLY_POLICY_PARTS],
-                                  tally_checkpoint *what);
-
 /* Checks the weights, and saves a checkpoint if the run has a folder.  Collective over
  * the checkpoint ranks. */
 tally_status tally_policy_save(tally_run *run);
