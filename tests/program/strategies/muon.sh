@@ -15,7 +15,7 @@ SEEDS = 1, 2, 3  # one run's accuracy varies by two points
 
 
 def train(ranks, flags):
-    words = f"train --threads 1 --quiet --json --comm sim:ranks={ranks},rendezvous=true {flags}".split()
+    words = f"train --threads 1 --quiet --json --comm sim:ranks={ranks},gap=2e-6,rendezvous=true {flags}".split()
     return json.loads(subprocess.run([sys.argv[1], *words], stdout=subprocess.PIPE, check=True, timeout=300).stdout)
 
 
