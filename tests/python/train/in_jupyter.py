@@ -20,7 +20,7 @@ tempfile.tempdir = os.getcwd()
 try:
     tally.train(train, "outcome", ranks=4, steps=10**7)
 except KeyboardInterrupt:
-    print("left:", common.processes_with(os.getcwd()), os.listdir())
+    print("left:", common.processes_with(os.getcwd()), [os.listdir(f"{run}/checkpoints") != [] for run in os.listdir()])
 """
 
 
@@ -41,4 +41,4 @@ class Notebook(Case):
         Client(notebook, startup_timeout=600).execute()
         printed = ["".join(output.get("text", "") for output in cell.get("outputs", [])) for cell in notebook.cells]
         self.assertRegex("".join(printed[:-2]), "(?s)4 ranks.*epoch.*test accuracy")
-        self.assertIn("left: [] []", printed[-2])
+        self.assertRegex(printed[-2], r"(?s)resume='\S+/tally-run-.*left: \[\] \[True\]")
