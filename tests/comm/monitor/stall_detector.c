@@ -53,17 +53,17 @@ typedef struct scenario {
         episode episodes[EPISODES];
     } special[SPECIALS];
 
-    double timeout;     /* of --timeout; 0: the default, 600 s without progress */
-    double max_silence; /* 0: the timeout */
-    double stall;       /* --stall-timeout; 0: no rank asks for warnings */
-    int servers;     /* the first so many ranks get heartbeats, and need each other */
-    bool heartbeats; /* to rank 0 */
-    bool needs_all;  /* a dead rank ends the run */
-    bool is_killed;  /* the launcher ends all ranks once one has exited */
+    double timeout;      /* of --timeout; 0: the default, 600 s without progress */
+    double max_silence;  /* 0: the timeout */
+    double stall;        /* --stall-timeout; 0: no rank asks for warnings */
+    bool heartbeats;     /* to rank 0 */
+    bool needs_all;      /* a dead rank ends the run */
+    bool is_killed;      /* the launcher ends all ranks once one has exited */
     uint8_t kernel_size; /* a rank sees the processes of a host of so many; 0: all */
     int loss_percent;
     int host_size; /* datagrams pass only within hosts of so many ranks; 0: everywhere */
-    int away;      /* the first so many ranks are unreachable */
+    int16_t away;  /* the first so many ranks are unreachable */
+    int16_t servers; /* the first so many ranks get heartbeats, and need each other */
     double stop_at, report_at; /* a signal to all ranks; 0: none */
 
     /* What is expected.  The run takes that many seconds, and if it has an exit code, less than
