@@ -38,7 +38,7 @@ JOBS = [
     Job(ADMM, 4, 2, True),
     Job(f"{SERVER} bsp", 4, 2, True, 1),
     Job(f"{SERVER} bsp --trainer.servers 2", 4, 1, True),
-    Job(f"{SGD} --strategy async", 4, 1, False, 1),
+    Job(f"{SGD} --strategy async --trainer.servers 1 --ranks 4", 4, 1, False, 1),  # not chosen by the drawn speeds
     Job(f"{SERVER} lookahead --shards blocks", 4, 2, False, 1),
     Job(f"{SERVER} async --compression sign", 4, 1, False, 1),
     Job(f"{SERVER} async --trainer.servers 2", 4, 2, False, 2),

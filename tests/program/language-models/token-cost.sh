@@ -5,7 +5,8 @@ source "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
 cd "$work" || exit 1
 
 holds() { python3 -c "import sys; sys.exit(not ($2))" || fail "$1: not $2"; }
-simulated() { "$TALLY" train "${job[@]}" --steps 1 --trainer.flops 1e9 --comm sim:ranks=1 "$@" --quiet --json | field seconds; }
+# On so slow a rank, the time of the update is negligible.
+simulated() { "$TALLY" train "${job[@]}" --steps 1 --trainer.flops 1e5 --comm sim:ranks=1 "$@" --quiet --json | field seconds; }
 predicted() { "$TALLY" bench predict "${job[@]}" --ranks 2 --net sim --compute 1 --bare --strategy allreduce "$@" --json | field compute_gflop; }
 
 for n in 1 8; do
@@ -23,7 +24,7 @@ for case in "csv $golden/classifiers/bert" "jsonl transformer:layers=2,heads=2,w
     short=$(simulated --data "1.$kind")
     long=$(simulated --data "8.$kind")
     holds "$kind, 8 times the text" "4 < $long / $short < 16"
-    holds "$kind, predicted" "abs($(predicted --data "8.$kind") / $long - 1) < 1e-6"
+    holds "$kind, predicted" "abs(1e4 * $(predicted --data "8.$kind") / $long - 1) < 1e-6"
 done
 # With one micro-batch the stages take turns.
 staged=$(simulated --data 8.jsonl --pipeline 2 --accumulate 1 --data.micro_batch 1024 --comm sim:ranks=2,alpha=0,beta=0)

@@ -23,7 +23,11 @@ check "${mlp[@]}" --compression two_mean --exchange gather:form=all,memory=dgc
 check "${mlp[@]}" --compression topk --exchange gather:back=coded
 check "${mlp[@]}" --strategy vote
 check "${mlp[@]}" --strategy vote --exchange vote:form=hier,weights=2x1x3,zero=skip --clip norm:scope=local
-for consistency in lookahead:pushes=2 local_sgd:every=1 easgd:every=1 eamsgd:every=2 downpour bsp buffered; do
+# Threads shorten a simulated update, so a server that also computes would get another order of arrival.
+for consistency in lookahead:pushes=2 local_sgd:every=1; do
+    check "${mlp[@]}" --trainer server:computes=false --consistency "$consistency"
+done
+for consistency in easgd:every=1 eamsgd:every=2 downpour bsp buffered; do
     check "${mlp[@]}" --trainer server --consistency "$consistency"
 done
 check "${mlp[@]}" --trainer server:compensate=adaptive --consistency async --compression topk
