@@ -69,7 +69,7 @@ for options in "--mix outer:every=3,delay=1 --outer adam" "--mix gossip:method=p
 done
 
 # A trainer's own tensors start anew where the first weights lack them.
-train "${mlp[@]}" --precision fp16
+train "${mlp[@]}" --precision fp16 --validate 300
 works train --start run --trainer bilevel --steps 1 --threads 1 --quiet
 
 seq 300 >numbers.txt

@@ -79,7 +79,8 @@ same "--data a,b.csv --target mass --test-data penguins.csv" "--data csv:train=(
 same "--data sparse" "--data libsvm:train=sparse"
 same "--data book.txt" "--data text:file=book.txt"
 same "--data mnist-files" "--data idx:dir=mnist-files"
-same "--data digits" ""
+same "--data digits:" ""
+expect 2 "digits is ambiguous" "$TALLY" train --data digits
 same "--data digits/" "--data images:dir=digits/"
 ln -s digits images
 same "--data images" "--data images:dir=images"
