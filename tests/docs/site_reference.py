@@ -41,13 +41,12 @@ def expect(condition, failure):
 def check_functions():
     """Each exported function is in one tier, has an entry with its prototype, and can be searched for."""
     tiers = dict(re.findall(r'<h2 id="([\w-]+)"(.*?)(?=<h2|\Z)', article("api"), flags=re.S))
-    assert list(tiers) == ["application", "component", "kept-for-compatibility"], list(tiers)
+    assert list(tiers) == ["application", "component"], list(tiers)
     listed = [(name, tier, page) for tier, text in tiers.items()
               for page, name in re.findall(r'href="\.\./(c/\w+)/#(\w+)"', text)]
     exported = (SOURCE / "tests/install/symbols").read_text().split()
-    functions = [name for name in exported if not name.endswith(("_family", "_families", "_about"))]
     names = [name for name, _, _ in listed]
-    assert sorted(names) == sorted(functions), f"the index and install/symbols differ in {set(names) ^ set(functions)}"
+    assert sorted(names) == sorted(exported), f"the index and install/symbols differ in {set(names) ^ set(exported)}"
     for name, tier, page in listed:
         expect(f"{name}(" in plain(article(page)), f"{page} lacks the prototype of {name}")
         if page in ("c/sync", "c/dist_optimizer", "c/inference", "c/process_group", "c/plugin", "c/status"):
@@ -56,8 +55,7 @@ def check_functions():
     expect(titles >= set(exported), f"no entry is titled {set(exported) - titles}")
     found = {name: tier for name, tier, _ in listed}
     for tier, examples in {"application": "run_train comm_node_size all_reduce gather_all stop_on_signals",
-                           "component": "register_rule matmul isend gather_open",
-                           "kept-for-compatibility": "rule_open options_set comm_explore"}.items():
+                           "component": "register_rule matmul isend gather_open rule_apply codec_open"}.items():
         for name in examples.split():
             expect(found[f"tally_{name}"] == tier, f"tally_{name} is not in the tier {tier}")
 
