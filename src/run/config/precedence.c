@@ -162,10 +162,12 @@ tally_status tally_settings_spec(const settings *s, const tally_option *o,
         return TALLY_FAIL(OPTION, "%s has %d characters, expected at most %d", o->name,
                           length, TALLY_SPEC_MOST - 1);
     /* With a program's own objective, Muon takes all tensors by default. */
-    if (s->selection.facts.own_objective && strcspn(spec, ":") == 4 &&
-        strncmp(spec, "muon", 4) == 0 && !tally_spec_has_key(spec, "tensors"))
+    if (s->selection.facts.own_objective &&
+        tally_settings_family(o->name) == &tally_rule_family &&
+        tally_spec_provides(&tally_rule_family, spec, "muon_matrices") &&
+        !tally_spec_has_key(spec, "tensors"))
         snprintf(spec + length, TALLY_SPEC_MOST - (size_t)length, "%ctensors=all",
-                 spec[4] ? ',' : ':');
+                 strchr(spec, ':') ? ',' : ':');
     return TALLY_OK;
 }
 
