@@ -318,11 +318,10 @@ static tally_status load(tally_inference *m)
     assert(m && m->run.options);
     if (m->schema && (m->kind != TALLY_INPUT_FEATURES || m->source.features))
         return tally_inference_load(m, &m->source);
-    TALLY_SCOPED char *stored =
-        m->schema ? json_dumps(m->schema, JSON_COMPACT) : strdup("");
+    TALLY_SCOPED char *stored = m->schema ? json_dumps(m->schema, JSON_COMPACT) : NULL;
 
-    if (!stored) return TALLY_FAIL(MEMORY, "no memory for a schema");
-    TALLY_TRY(tally_source_open_as(&data, m->run.options->data, stored));
+    if (m->schema && !stored) return TALLY_FAIL(MEMORY, "no memory for a schema");
+    TALLY_TRY(tally_source_open_as(&data, m->run.options->data, stored ? stored : ""));
     tally_status status = load_for_data(m, &data);
     tally_source_close(&data);
     return status;
