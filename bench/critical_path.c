@@ -18,8 +18,8 @@
 #include "kernels/machine/simulated_team.h"
 #include "parallel/buckets/gradient_sync.h"
 #include "run/auto/forecast.h"
-#include "train/batch.h"
-#include "train/loop/loop.h"
+#include "train/common/batch.h"
+#include "train/common/loop/loop.h"
 #include "train/pace.h"
 #include "train/server/consistency/consistency.h"
 

@@ -8,7 +8,7 @@
 
 #include "base/system/clock.h"
 #include "kernels/gemm/gemm.h"
-#include "train/loop/loop.h"
+#include "train/common/loop/loop.h"
 
 #include <math.h>
 #include <stdio.h>

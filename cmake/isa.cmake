@@ -14,7 +14,7 @@ set(isa_sources ${packed_sources} src/kernels/conv/direct.c src/kernels/conv/dir
   src/kernels/bits/bits_kernels.c src/kernels/gemm/bf16_loops.c src/kernels/gemm/streaming.c src/kernels/vector/finite.c
   src/kernels/vector/activation.c src/kernels/linalg/orthogonalize.c src/kernels/bits/sign_feedback.c
   src/optim/optimizer/two_moments.c src/optim/optimizer/bounds.c src/optim/optimizer/signs.c src/optim/optimizer/multiplicative.c
-  src/optim/optimizer/quasi_newton.c src/optim/optimizer/dense.c src/train/admm/loops.c src/train/stages/quantizer_kernels.c
+  src/optim/optimizer/quasi_newton.c src/optim/optimizer/dense.c src/train/admm/loops.c src/train/common/stages/quantizer_kernels.c
   src/kernels/random/random_run.c src/parallel/codec/coins.c src/parallel/codec/pack.c)
 set(isa_names tally_activation_forward tally_activation_backward sign_feedback_words
   tally_pack_table tally_dots tally_float_kernel tally_int16_kernel

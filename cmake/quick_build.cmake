@@ -12,9 +12,9 @@ endif()
 
 # Moves the files that need no optimization from `sources` to `unoptimized_sources`.
 function(tally_split_unoptimized)
-  tally_sources(files tools run comm/monitor comm/process_group data/augment data/image/decode
+  tally_sources(files tools api run plan comm/monitor comm/process_group data/augment data/image/decode
     data/labeled model/arch model/pretrained model/stage model/tuning optim/estimator optim/prox optim/search
-    parallel/attack parallel/partition train/local train/pipeline train/probe train/server train/task)
+    parallel/attack parallel/partition train/other/local train/other/pipeline train/research/probe train/server train/research/task)
   list(FILTER files EXCLUDE REGEX "^src/run/(config|checkpoint)/") # fuzzed
   if(TALLY_SANITIZE MATCHES thread) # its tests spend their time in communication and kernels
     set(files ${sources})

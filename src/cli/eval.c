@@ -18,7 +18,7 @@
 #include "tools/console/help.h"
 #include "tools/console/json.h"
 #include "tools/console/saved_run.h"
-#include "train/task/adversarial/adversary.h"
+#include "train/research/task/adversarial/adversary.h"
 
 #include <math.h>
 #include <stdio.h>

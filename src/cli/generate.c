@@ -4,6 +4,7 @@
  * incomplete last one is dropped.  A closed pipe, as with head, ends generation.  Under a
  * launcher only rank 0 works. */
 
+#include "api/inference/inference.h"
 #include "base/digits.h"
 #include "base/printable.h"
 #include "base/scalar.h"
@@ -18,7 +19,6 @@
 #include "tools/console/command.h"
 #include "tools/console/help.h"
 #include "tools/console/words.h"
-#include "tools/inference/inference.h"
 
 #include <errno.h>
 #include <signal.h>

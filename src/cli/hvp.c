@@ -23,7 +23,7 @@
 #include "tools/console/json.h"
 #include "tools/console/saved_run.h"
 #include "tools/console/words.h"
-#include "train/learner/batch_statistics.h"
+#include "train/common/learner/batch_statistics.h"
 #include "train/synchronous/report.h"
 
 #include <math.h>

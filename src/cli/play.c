@@ -10,7 +10,7 @@
 #include "tools/console/help.h"
 #include "tools/console/saved_run.h"
 #include "tools/console/words.h"
-#include "train/task/rl/policy.h"
+#include "train/research/task/rl/policy.h"
 
 #include <math.h>
 #include <stdio.h>

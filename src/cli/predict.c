@@ -1,12 +1,13 @@
 /* predict.c — `tally predict`: a prediction for each sample of a file.
  *
- *     input (tools/predict) -> a batch of features -> tools/inference -> a line per sample
+ *     input (tools/predict) -> a batch of features -> api/inference -> a line per sample
  *
  * Memory does not depend on the size of the input.  In each round every rank predicts one part,
  * or one batch if the parts are few, and rank 0 writes the lines in the order of the input. */
 
 #include "tally/collective.h"
 
+#include "api/inference/inference.h"
 #include "base/aliases.h"
 #include "base/allocation.h"
 #include "base/scalar.h"
@@ -20,7 +21,6 @@
 #include "tools/console/command.h"
 #include "tools/console/help.h"
 #include "tools/console/words.h"
-#include "tools/inference/inference.h"
 #include "tools/predict/input.h"
 #include "tools/predict/ranks.h"
 #include "tools/predict/writer.h"

@@ -2,7 +2,7 @@
  *
  * Only the gradient of a training batch at the current weights may change them.  Code
  * that takes any other gradient (a line search, a probe, a hypergradient, an evaluation
- * that adapts) saves them before and restores them after.  train/learner/rank_buffers.h and
+ * that adapts) saves them before and restores them after.  train/common/learner/rank_buffers.h and
  * train/server/store/buffers.c say who owns them in a run. */
 
 #ifndef TALLY_MODEL_BUFFERS_H

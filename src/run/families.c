@@ -12,8 +12,8 @@
 #include "model/tuning/adapter.h"
 #include "optim/search/search.h"
 #include "parallel/partition/shards.h"
-#include "train/task/adversarial/adversary.h"
-#include "train/task/task.h"
+#include "train/research/task/adversarial/adversary.h"
+#include "train/research/task/task.h"
 
 const tally_family *const tally_families[] = {
     &tally_comm_family,        &tally_source_family,      &tally_shards_family,

@@ -1,5 +1,5 @@
 /* footprint.c — checks that the weights of a run fit in memory, and shares them among
- * the ranks of a process (train/learner/shared_weights.c) or a host (host_weights.c). */
+ * the ranks of a process (train/common/learner/shared_weights.c) or a host (host_weights.c). */
 
 #include "run/footprint.h"
 
@@ -20,9 +20,9 @@
 #include "run/plan/job.h"
 #include "run/plan/plan.h"
 #include "run/setup/batch_norm.h"
-#include "train/learner/host_weights.h"
-#include "train/learner/shared_weights.h"
-#include "train/observer.h"
+#include "train/common/learner/host_weights.h"
+#include "train/common/learner/shared_weights.h"
+#include "train/common/observer.h"
 #include "train/trainer.h"
 
 #include <stdio.h>

@@ -28,7 +28,7 @@ typedef struct job_outline {
     const struct batch_shares *shares; /* for the manifest; NULL: none */
     struct json_t *planned_batch;      /* for the manifest; NULL: none */
     size_t served_weights;             /* of the model, which are on row servers */
-    uint64_t optimizer_start;          /* see train/learner/learner.h */
+    uint64_t optimizer_start;          /* see train/common/learner/learner.h */
 } job_outline;
 
 /* The outline of a run whose objective and buckets are open. */

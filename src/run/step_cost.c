@@ -9,7 +9,7 @@
 #include "run/setup/batch_norm.h"
 #include "run/setup/buckets.h"
 #include "run/setup/stages.h"
-#include "train/pipeline/cost.h"
+#include "train/other/pipeline/cost.h"
 
 #include <math.h>
 

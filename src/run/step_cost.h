@@ -3,7 +3,7 @@
 #ifndef TALLY_RUN_STEP_COST_H
 #define TALLY_RUN_STEP_COST_H
 
-#include "train/cost.h"
+#include "train/common/cost.h"
 
 /* Notes how a run whose data is open would normalize its batches. */
 void run_describe_statistics(const tally_run *run, cost_job *job);

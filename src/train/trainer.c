@@ -3,7 +3,7 @@
 #include "train/trainer.h"
 
 #include "optim/schedule/schedule.h"
-#include "train/learner/learner.h"
+#include "train/common/learner/learner.h"
 
 #include <string.h>
 

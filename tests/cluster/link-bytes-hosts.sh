@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The rows of run/interfaces/link_bytes.py that need real ranks.
+# The rows of api/interfaces/link_bytes.py that need real ranks.
 . "$(dirname "$0")/../program/lib.sh"
 . "$(dirname "$0")/../interop/python-lib.sh"
 
@@ -13,5 +13,5 @@ mpirun --version 2>/dev/null | grep -q "Open MPI" || skip "launch/cluster needs 
 why=$("$cluster" can 2>&1) || skip "$why"
 trap '"$cluster" down; rm -rf "$work"' EXIT
 "$cluster" up 4 || fail "no cluster"
-cd "$work" && python3 -B "$root/tests/run/interfaces/link_bytes.py" "$cluster" "$python" || fail "see the table"
+cd "$work" && python3 -B "$root/tests/api/interfaces/link_bytes.py" "$cluster" "$python" || fail "see the table"
 finish

@@ -22,7 +22,7 @@
 #include "run/plan/plan.h"
 #include "run/rows/exchange.h"
 #include "run/step_cost.h"
-#include "train/observer.h"
+#include "train/common/observer.h"
 #include "train/trainer.h"
 
 #include <math.h>

@@ -2,7 +2,7 @@
  *
  *     time = planned steps x the method's factor x seconds of a step + evaluation
  *
- * The steps are those of run/plan, the factor that of methods.c, and the seconds of train/cost.h. */
+ * The steps are those of run/plan, the factor that of methods.c, and the seconds of train/common/cost.h. */
 
 #include "run/auto/prediction.h"
 
@@ -15,7 +15,7 @@
 #include "run/config/config.h"
 #include "run/config/micro_batches.h"
 #include "run/step_cost.h"
-#include "train/learner/work_distribution.h"
+#include "train/common/learner/work_distribution.h"
 #include "train/trainer.h"
 
 #include <math.h>

@@ -4,7 +4,7 @@
 
 #include "run/auto/auto.h"
 #include "run/auto/options.h"
-#include "train/observer.h"
+#include "train/common/observer.h"
 
 #include <math.h>
 

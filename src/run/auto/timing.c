@@ -18,7 +18,7 @@
 #include "kernels/machine/simulated_team.h"
 #include "optim/optimizer/rule.h"
 #include "parallel/exchange/exchange.h"
-#include "train/cost.h"
+#include "train/common/cost.h"
 #include "train/server/coding.h"
 #include "train/trainer.h"
 

@@ -17,6 +17,7 @@
 #include "model/buffers.h"
 #include "model/sparse/working_set.h"
 #include "parallel/exchange/exchange.h"
+#include "plan/recipe/recipe.h"
 #include "run/auto/timing.h"
 #include "run/config/config.h"
 #include "run/internals.h"
@@ -27,7 +28,6 @@
 #include "run/setup/transfer.h"
 #include "run/step_cost.h"
 #include "run/training/score.h"
-#include "train/recipe.h"
 
 #include <math.h>
 #include <stdlib.h>

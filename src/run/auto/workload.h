@@ -5,7 +5,7 @@
 
 #include "run/auto/speeds.h"
 #include "run/rates.h"
-#include "train/cost.h"
+#include "train/common/cost.h"
 
 enum { WORKLOAD_MAX_TIMED = 5 };
 

@@ -4,13 +4,13 @@
  *     batch.c    the bounds and the first values of the batch shares
  *     record.c   reads the shares of an earlier run
  *
- * train/balance applies and adapts the batch shares. */
+ * train/common/balance applies and adapts the batch shares. */
 
 #ifndef TALLY_RUN_BALANCE_BALANCE_H
 #define TALLY_RUN_BALANCE_BALANCE_H
 
 #include "base/allocation.h"
-#include "train/balance/batch_shares.h"
+#include "train/common/balance/batch_shares.h"
 
 #include <jansson.h>
 

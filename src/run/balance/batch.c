@@ -12,7 +12,7 @@
 #include "run/footprint.h"
 #include "run/internals.h"
 #include "run/setup/batch_norm.h"
-#include "train/observer.h"
+#include "train/common/observer.h"
 
 #include <string.h>
 

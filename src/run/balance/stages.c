@@ -16,8 +16,8 @@
 #include "run/elastic/supervision.h"
 #include "run/footprint.h"
 #include "run/internals.h"
-#include "train/balance/speed.h"
-#include "train/observer.h"
+#include "train/common/balance/speed.h"
+#include "train/common/observer.h"
 
 #include <math.h>
 #include <string.h>

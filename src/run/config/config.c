@@ -24,7 +24,7 @@
 #include "run/config/precedence.h"
 #include "run/config/precision.h"
 #include "run/config/validation.h"
-#include "train/task/task.h"
+#include "train/research/task/task.h"
 
 #include <stdio.h>
 #include <stdlib.h>

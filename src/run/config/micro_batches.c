@@ -11,7 +11,7 @@
 #include "base/declaration.h"
 #include "base/scalar.h"
 #include "run/checkpoint/description.h"
-#include "train/cost.h"
+#include "train/common/cost.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -10,7 +10,7 @@
 
 #include "base/aliases.h"
 #include "base/text.h"
-#include "train/task/games/game.h"
+#include "train/research/task/games/game.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -9,7 +9,7 @@
 #include "comm/collective/blocking.h"
 #include "model/precision/precision.h"
 #include "run/config/config.h"
-#include "train/observer.h"
+#include "train/common/observer.h"
 
 #include <stdio.h>
 

@@ -11,7 +11,7 @@
 #include "run/config/names.h"
 #include "run/config/players.h"
 #include "run/config/precedence.h"
-#include "train/task/adversarial/adversary.h"
+#include "train/research/task/adversarial/adversary.h"
 
 #include <stdio.h>
 #include <string.h>

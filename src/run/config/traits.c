@@ -17,9 +17,9 @@
 #include "optim/clip/clip.h"
 #include "parallel/codec/summary.h"
 #include "run/config/config.h"
+#include "train/research/task/games/game.h"
 #include "train/server/store/store.h"
 #include "train/server/worker/local.h"
-#include "train/task/games/game.h"
 
 #include <assert.h>
 #include <math.h>

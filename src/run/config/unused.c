@@ -12,7 +12,7 @@
 #include "base/text.h"
 #include "model/net.h"
 #include "run/config/names.h"
-#include "train/observer.h"
+#include "train/common/observer.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -10,8 +10,8 @@
 #include "data/order/order.h"
 #include "run/data/loading.h"
 #include "run/internals.h"
-#include "train/balance/batch_shares.h"
-#include "train/observer.h"
+#include "train/common/balance/batch_shares.h"
+#include "train/common/observer.h"
 
 /* --balance may move each end of a rank's share by this fraction of it, before the rank's host must
  * prepare further units. */

@@ -9,7 +9,7 @@
 #include "base/system/memory.h"
 #include "run/config/names.h"
 #include "run/config/precedence.h"
-#include "train/observer.h"
+#include "train/common/observer.h"
 
 #include <fts.h>
 #include <glob.h>

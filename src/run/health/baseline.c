@@ -23,7 +23,7 @@
 #include "run/internals.h"
 #include "run/metrics/metrics.h"
 #include "run/training/score.h"
-#include "train/observer.h"
+#include "train/common/observer.h"
 #include "train/trainer.h"
 
 #include <math.h>

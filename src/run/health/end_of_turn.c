@@ -10,7 +10,7 @@
 #include "data/json.h"
 #include "kernels/vector/dot.h"
 #include "model/tuning/tuning.h"
-#include "train/observer.h"
+#include "train/common/observer.h"
 
 #include <math.h>
 

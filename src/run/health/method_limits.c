@@ -14,9 +14,9 @@
 #include "run/rows/exchange.h"
 #include "run/setup/batch_norm.h"
 #include "train/admm/admm.h"
-#include "train/learner/learner.h"
-#include "train/local/mix.h"
-#include "train/observer.h"
+#include "train/common/learner/learner.h"
+#include "train/common/observer.h"
+#include "train/other/local/mix.h"
 
 #include <math.h>
 

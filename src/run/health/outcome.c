@@ -21,8 +21,8 @@
 #include "model/forward_gradient.h"
 #include "run/checkpoint/best.h"
 #include "run/internals.h"
-#include "train/learner/byzantine.h"
-#include "train/observer.h"
+#include "train/common/learner/byzantine.h"
+#include "train/common/observer.h"
 #include "train/trainer.h"
 
 #include <inttypes.h>

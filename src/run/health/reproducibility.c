@@ -8,7 +8,7 @@
 #include "run/config/precedence.h"
 #include "run/elastic/supervision.h"
 #include "run/internals.h"
-#include "train/observer.h"
+#include "train/common/observer.h"
 
 #include <stdio.h>
 #include <string.h>

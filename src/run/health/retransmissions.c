@@ -6,7 +6,7 @@
 #include "run/health/retransmissions.h"
 
 #include "base/system/clock.h"
-#include "train/observer.h"
+#include "train/common/observer.h"
 
 #include <dirent.h>
 #include <linux/tcp.h>

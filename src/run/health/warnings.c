@@ -8,7 +8,7 @@
 #include "data/note.h"
 #include "kernels/machine/topology.h"
 #include "run/checkpoint/folder.h"
-#include "train/observer.h"
+#include "train/common/observer.h"
 #include "train/trainer.h"
 
 void tally_report_data_note(const tally_run *run)

@@ -26,9 +26,9 @@
 #include "parallel/partition/shards.h"
 #include "run/config/config.h"
 #include "run/setup/buckets.h"
-#include "train/learner/byzantine.h"
-#include "train/learner/learner.h"
-#include "train/local/mix.h"
+#include "train/common/learner/byzantine.h"
+#include "train/common/learner/learner.h"
+#include "train/other/local/mix.h"
 #include "train/trainer.h"
 
 #include <math.h>
@@ -249,7 +249,7 @@ static uint64_t count_steps(const memory_job *job, uint64_t samples)
 }
 
 /* A mix with a common model finishes the last round of a run early, and keeps copies of that
- * model, the weights and all state to continue from: train/local/federated.c. */
+ * model, the weights and all state to continue from: train/other/local/federated.c. */
 static double unfinished_round_bytes(const trial *t)
 {
     const tally_state *states[] = {&t->mix.own,

@@ -9,7 +9,7 @@
 #include "base/system/memory.h"
 #include "run/config/config.h"
 #include "run/memory/advice.h"
-#include "train/memory/trainers.h"
+#include "train/common/memory/trainers.h"
 #include "train/trainer.h"
 
 #include <math.h>

@@ -9,7 +9,7 @@
 #include "run/checkpoint/folder.h"
 #include "run/checkpoint/lock.h"
 #include "run/metrics/metrics.h"
-#include "train/observer.h"
+#include "train/common/observer.h"
 
 #include <inttypes.h>
 #include <stdio.h>

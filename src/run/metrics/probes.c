@@ -14,8 +14,8 @@
 #include "run/metrics/probe_output.h"
 #include "run/training/observe.h"
 #include "run/usage.h"
-#include "train/learner/learner.h"
-#include "train/probe/surface.h"
+#include "train/common/learner/learner.h"
+#include "train/research/probe/surface.h"
 
 #include <inttypes.h>
 #include <math.h>

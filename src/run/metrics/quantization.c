@@ -8,7 +8,7 @@
 #include "model/net.h"
 #include "model/precision/quantization.h"
 #include "run/accounting.h"
-#include "train/learner/learner.h"
+#include "train/common/learner/learner.h"
 
 #include <stdio.h>
 

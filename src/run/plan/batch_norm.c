@@ -3,7 +3,7 @@
 #include "run/setup/batch_norm.h"
 
 #include "run/plan/job.h"
-#include "train/learner/batch_statistics.h"
+#include "train/common/learner/batch_statistics.h"
 
 void plan_choose_batch_norm(plan_job *j)
 {

@@ -11,7 +11,7 @@
 #include "run/plan/sparse.h"
 #include "run/setup/batch_norm.h"
 #include "run/setup/transfer.h"
-#include "train/learner/batch_statistics.h"
+#include "train/common/learner/batch_statistics.h"
 
 #include <math.h>
 #include <stdlib.h>

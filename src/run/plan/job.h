@@ -3,10 +3,10 @@
 #ifndef TALLY_RUN_PLAN_JOB_H
 #define TALLY_RUN_PLAN_JOB_H
 
+#include "plan/corrections/admm_layout.h"
+#include "plan/recipe/recipe.h"
 #include "run/config/derived.h"
 #include "run/plan/facts.h"
-#include "train/admm/plan/layout.h"
-#include "train/recipe.h"
 
 typedef enum recipe_kind {
     RECIPE_GENERAL,

@@ -11,8 +11,8 @@
  *     rate.c                     learning rate, warm-up and weight decay
  *     exchange/form.c            the levels, replies and buckets of the exchange
  *     batch_norm.c               whose statistics batch normalization uses
- *     train/recipe_constants.h   the tuned constants of all rules
- *     train/recipe.h             what each method changes
+ *     plan/recipe/recipe_constants.h   the tuned constants of all rules
+ *     plan/recipe/recipe.h             what each method changes
  *     describe.c, report.c       a plan as JSON, and its messages
  *     preset.c                   the plan of a strategy, for help
  *

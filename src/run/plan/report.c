@@ -10,7 +10,7 @@
 #include "run/internals.h"
 #include "run/plan/scaling.h"
 #include "run/setup/batch_norm.h"
-#include "train/observer.h"
+#include "train/common/observer.h"
 
 #include <inttypes.h>
 #include <math.h>

@@ -14,10 +14,10 @@
 #include "run/checkpoint/description.h"
 #include "run/config/names.h"
 #include "run/setup/stages.h"
-#include "train/batch.h"
-#include "train/learner/shared_weights.h"
-#include "train/local/mix.h"
-#include "train/observer.h"
+#include "train/common/batch.h"
+#include "train/common/learner/shared_weights.h"
+#include "train/common/observer.h"
+#include "train/other/local/mix.h"
 #include "train/trainer.h"
 
 #include <stdlib.h>

@@ -12,7 +12,7 @@
 #include "run/config/config.h"
 #include "run/rows/sharded_table.h"
 #include "run/training/subset.h"
-#include "train/learner/learner.h"
+#include "train/common/learner/learner.h"
 
 #include <math.h>
 

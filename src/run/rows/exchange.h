@@ -3,7 +3,7 @@
 #ifndef TALLY_RUN_ROWS_EXCHANGE_H
 #define TALLY_RUN_ROWS_EXCHANGE_H
 
-#include "train/cost.h"
+#include "train/common/cost.h"
 
 /* What needs the dense gradient of a table for sparse input, as a phrase; NULL if nothing does. */
 const char *run_find_row_obstacle(const tally_config *o);

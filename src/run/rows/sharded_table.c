@@ -7,7 +7,7 @@
 #include "model/forward_gradient.h"
 #include "model/net.h"
 #include "run/checkpoint/split/remote.h"
-#include "train/row_server/model.h"
+#include "train/other/row_server/model.h"
 
 #include <stdlib.h>
 #include <string.h>

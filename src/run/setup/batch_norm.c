@@ -16,9 +16,9 @@
 #include "parallel/codec/summary.h"
 #include "parallel/partition/shards.h"
 #include "run/config/precedence.h"
-#include "train/learner/batch_statistics.h"
-#include "train/observer.h"
-#include "train/task/task.h"
+#include "train/common/learner/batch_statistics.h"
+#include "train/common/observer.h"
+#include "train/research/task/task.h"
 #include "train/trainer.h"
 
 #include <stdio.h>

@@ -20,8 +20,8 @@
 #include "run/setup/setup.h"
 #include "run/setup/sparse.h"
 #include "run/setup/stages.h"
-#include "train/learner/learner.h"
-#include "train/local/mix.h"
+#include "train/common/learner/learner.h"
+#include "train/other/local/mix.h"
 #include "train/trainer.h"
 
 #include <stdlib.h>

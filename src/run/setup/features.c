@@ -17,7 +17,7 @@
 #include "run/config/config.h"
 #include "run/internals.h"
 #include "run/setup/transfer.h"
-#include "train/observer.h"
+#include "train/common/observer.h"
 
 #include <string.h>
 

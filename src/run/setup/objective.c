@@ -28,8 +28,8 @@
 #include "run/setup/setup.h"
 #include "run/setup/stages.h"
 #include "run/setup/transfer.h"
-#include "train/observer.h"
-#include "train/task/adversarial/adversarial_training.h"
+#include "train/common/observer.h"
+#include "train/research/task/adversarial/adversarial_training.h"
 #include "train/trainer.h"
 
 #include <stdlib.h>

@@ -18,7 +18,7 @@
 #include "run/setup/setup.h"
 #include "run/setup/sparse.h"
 #include "train/admm/driver.h"
-#include "train/learner/byzantine.h"
+#include "train/common/learner/byzantine.h"
 
 #include <stdlib.h>
 

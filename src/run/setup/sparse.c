@@ -5,8 +5,8 @@
 #include "model/sparse/working_set.h"
 #include "run/rows/exchange.h"
 #include "run/rows/sharded_table.h"
-#include "train/learner/learner.h"
-#include "train/observer.h"
+#include "train/common/learner/learner.h"
+#include "train/common/observer.h"
 
 #include <math.h>
 

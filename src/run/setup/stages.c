@@ -9,7 +9,7 @@
 #include "data/sequences.h"
 #include "run/internals.h"
 #include "run/rows/sharded_table.h"
-#include "train/loop/loop.h"
+#include "train/common/loop/loop.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -5,7 +5,7 @@
 
 #include "tally/run.h"
 
-#include "train/pipeline/pipeline.h"
+#include "train/other/pipeline/pipeline.h"
 
 /* The schedule of a run with these options.  source: its data.  hosts: how many its ranks
  * are on. */

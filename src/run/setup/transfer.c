@@ -19,7 +19,7 @@
 #include "run/evaluation.h"
 #include "run/weights/base_model.h"
 #include "run/weights/import.h"
-#include "train/observer.h"
+#include "train/common/observer.h"
 
 #include <math.h>
 #include <stdio.h>

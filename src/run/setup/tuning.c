@@ -18,7 +18,7 @@
 #include "run/training/task.h"
 #include "run/weights/base_model.h"
 #include "run/weights/import.h"
-#include "train/observer.h"
+#include "train/common/observer.h"
 
 #include <stdlib.h>
 

@@ -14,7 +14,7 @@
 #include "run/config/config.h"
 #include "run/training/task.h"
 #include "run/weights/import.h"
-#include "train/observer.h"
+#include "train/common/observer.h"
 
 #include <stdio.h>
 #include <string.h>

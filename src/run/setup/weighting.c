@@ -1,4 +1,4 @@
-/* weighting.c — decides how much each sample counts in a gradient; train/batch.c applies that. */
+/* weighting.c — decides how much each sample counts in a gradient; train/common/batch.c applies that. */
 
 #include "run/setup/weighting.h"
 
@@ -8,7 +8,7 @@
 #include "run/config/precedence.h"
 #include "run/internals.h"
 #include "run/training/subset.h"
-#include "train/balance/token_balance.h"
+#include "train/common/balance/token_balance.h"
 
 enum { MAX_COUNTED_EXAMPLES = 1 << 16, MAX_COUNTED_PER_RANK = 1 << 12 };
 

@@ -15,7 +15,7 @@
 #include "run/setup/stages.h"
 #include "run/training/cycles_state.h"
 #include "run/training/score.h"
-#include "train/observer.h"
+#include "train/common/observer.h"
 #include "train/trainer.h"
 
 #include <inttypes.h>

@@ -31,8 +31,8 @@
 #include "run/rows/sharded_table.h"
 #include "run/training/interrupt.h"
 #include "run/training/observe.h"
-#include "train/local/mix.h"
-#include "train/observer.h"
+#include "train/common/observer.h"
+#include "train/other/local/mix.h"
 #include "train/trainer.h"
 
 #include <math.h>

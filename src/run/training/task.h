@@ -5,7 +5,7 @@
 
 #include "model/net.h"
 #include "run/training/hooks.h"
-#include "train/task/task.h"
+#include "train/research/task/task.h"
 
 typedef struct run_task {
     /* ops: NULL: the objective is a trainer's or a program's. */

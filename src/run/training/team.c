@@ -33,7 +33,7 @@
 #include "run/internals.h"
 #include "run/setup/reference.h"
 #include "run/training/interrupt.h"
-#include "train/step_reporter.h"
+#include "train/common/step_reporter.h"
 
 #include <math.h>
 #include <stdio.h>

@@ -13,7 +13,7 @@
 #include "run/training/hooks.h"
 #include "run/usage.h"
 #include "tools/bench/rounds.h"
-#include "train/local/mix.h"
+#include "train/other/local/mix.h"
 #include "train/trainer.h"
 
 #include <math.h>

@@ -14,7 +14,7 @@
 #include "run/training/score.h"
 #include "tools/console/cost/usage.h"
 #include "tools/console/split/stages.h"
-#include "train/async_stats.h"
+#include "train/common/async_stats.h"
 
 #include <errno.h>
 #include <math.h>

@@ -31,7 +31,7 @@
 #include "tools/console/cost/usage.h"
 #include "tools/console/split/stages.h"
 #include "tools/console/words.h"
-#include "train/local/mix.h"
+#include "train/other/local/mix.h"
 #include "train/trainer.h"
 
 #include <math.h>

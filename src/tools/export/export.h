@@ -3,8 +3,8 @@
 #ifndef TALLY_TOOLS_EXPORT_EXPORT_H
 #define TALLY_TOOLS_EXPORT_EXPORT_H
 
+#include "api/inference/inference.h"
 #include "kernels/gemm/stored.h"
-#include "tools/inference/inference.h"
 
 typedef enum export_format {
     EXPORT_SAFETENSORS,

@@ -3,8 +3,8 @@
 #ifndef TALLY_TOOLS_EXPORT_SPARSE_H
 #define TALLY_TOOLS_EXPORT_SPARSE_H
 
+#include "api/inference/inference.h"
 #include "tools/export/translate.h"
-#include "tools/inference/inference.h"
 
 /* Both are batch × entries; a shorter sample is padded with the value 0. */
 typedef struct onnx_sparse {

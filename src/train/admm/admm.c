@@ -20,8 +20,8 @@
 #include "base/declaration.h"
 #include "model/net.h"
 #include "train/admm/driver.h"
-#include "train/learner/learner.h"
-#include "train/observer.h"
+#include "train/common/learner/learner.h"
+#include "train/common/observer.h"
 #include "train/trainer.h"
 
 #include <math.h>

@@ -18,9 +18,9 @@
 #include "comm/collective/records/fold.h"
 #include "comm/nodes.h"
 #include "train/admm/loops.h"
-#include "train/cost.h"
-#include "train/pipeline/message.h"
-#include "train/stages/quantizer.h"
+#include "train/common/cost.h"
+#include "train/common/stages/quantizer.h"
+#include "train/other/pipeline/message.h"
 
 enum { ADMM_LAYERS_MOST = 1024 };
 

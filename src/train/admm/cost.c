@@ -7,8 +7,8 @@
 
 #include "base/shares/shares.h"
 #include "train/admm/admm.h"
+#include "train/common/stages/cut.h"
 #include "train/nap.h"
-#include "train/stages/cut.h"
 
 #include <math.h>
 

@@ -4,8 +4,8 @@
 #define TALLY_TRAIN_ADMM_DRIVER_H
 
 #include "train/admm/admm.h"
+#include "train/common/stages/evaluate.h"
 #include "train/pace.h"
-#include "train/stages/evaluate.h"
 
 /* All of a rank's run; run->held. */
 typedef struct admm_driver {

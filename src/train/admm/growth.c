@@ -8,7 +8,7 @@
 #include "base/scalar.h"
 #include "model/layer/init.h"
 #include "train/admm/admm.h"
-#include "train/stages/mirrored.h"
+#include "train/common/stages/mirrored.h"
 
 #include <math.h>
 #include <string.h>

@@ -8,7 +8,7 @@
 #include "comm/collective/choice.h"
 #include "comm/collective/records/fold.h"
 #include "train/admm/admm.h"
-#include "train/cost.h"
+#include "train/common/cost.h"
 
 #include <math.h>
 

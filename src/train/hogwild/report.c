@@ -8,7 +8,7 @@
 #include "comm/tags.h"
 #include "comm/transport/sim/sim.h"
 #include "model/score.h"
-#include "train/async_stats.h"
+#include "train/common/async_stats.h"
 #include "train/hogwild/worker.h"
 
 #include <math.h>

@@ -4,8 +4,8 @@
 #define TALLY_TRAIN_HOGWILD_WORKER_H
 
 #include "base/allocation.h"
-#include "train/learner/learner.h"
-#include "train/step_reporter.h"
+#include "train/common/learner/learner.h"
+#include "train/common/step_reporter.h"
 
 /* Non-finite gradients in a row, per rank, by which a run has diverged; and at its end. */
 enum { MAX_REJECTED = 8, MAX_REJECTED_AT_END = 2 };

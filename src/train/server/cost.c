@@ -11,7 +11,7 @@
  * TCP connections share a link instead of taking turns as in the simulator, so messages delay each
  * other before the link is saturated. */
 
-#include "train/cost.h"
+#include "train/common/cost.h"
 
 #include "base/allocation.h"
 #include "base/declaration.h"

@@ -7,7 +7,7 @@
 #include "tally/run.h"
 
 #include "parallel/plugin/state.h"
-#include "train/learner/learner.h"
+#include "train/common/learner/learner.h"
 
 typedef struct server_job {
     const struct tally_server *options;

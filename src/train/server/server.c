@@ -18,7 +18,7 @@
 #include "base/declaration.h"
 #include "comm/job_ranks.h"
 #include "parallel/plugin/context.h"
-#include "train/observer.h"
+#include "train/common/observer.h"
 #include "train/server/store/plugins.h"
 #include "train/server/worker/worker.h"
 

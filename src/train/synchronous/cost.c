@@ -1,6 +1,6 @@
 /* cost.c — time and bytes of a synchronous step. */
 
-#include "train/cost.h"
+#include "train/common/cost.h"
 
 #include "base/declaration.h"
 #include "parallel/exchange/exchange.h"

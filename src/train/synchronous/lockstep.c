@@ -1,15 +1,15 @@
 /* lockstep.c — the default trainer: all ranks count the same steps.
  *
  * They synchronize gradients in every step (synchronous.c), unless the mix has them take
- * local steps and average weights (train/local/local.c). */
+ * local steps and average weights (train/other/local/local.c). */
 
 #include "train/synchronous/lockstep.h"
 
 #include "base/scalar.h"
 #include "parallel/exchange/levels.h"
-#include "train/cost.h"
-#include "train/local/local.h"
-#include "train/local/mix.h"
+#include "train/common/cost.h"
+#include "train/other/local/local.h"
+#include "train/other/local/mix.h"
 #include "train/synchronous/synchronous.h"
 
 static const tally_option options[] = {

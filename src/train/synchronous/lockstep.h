@@ -3,7 +3,7 @@
 #ifndef TALLY_TRAIN_SYNCHRONOUS_LOCKSTEP_H
 #define TALLY_TRAIN_SYNCHRONOUS_LOCKSTEP_H
 
-#include "train/loop/loop.h"
+#include "train/common/loop/loop.h"
 #include "train/trainer.h"
 
 /* Reads no run->trainer_options, which are the task's. */

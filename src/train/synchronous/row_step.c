@@ -10,9 +10,9 @@
 #include "parallel/exchange/exchange.h"
 #include "parallel/exchange/levels.h"
 #include "parallel/rows/reduce.h"
-#include "train/learner/byzantine.h"
-#include "train/learner/shared_weights.h"
-#include "train/loop/shared_batch.h"
+#include "train/common/learner/byzantine.h"
+#include "train/common/learner/shared_weights.h"
+#include "train/common/loop/shared_batch.h"
 
 #include <stdlib.h>
 #include <string.h>

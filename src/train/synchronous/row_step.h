@@ -3,7 +3,7 @@
 #ifndef TALLY_TRAIN_SYNCHRONOUS_ROW_STEP_H
 #define TALLY_TRAIN_SYNCHRONOUS_ROW_STEP_H
 
-#include "train/loop/loop.h"
+#include "train/common/loop/loop.h"
 
 /* Runs the synchronous loop for a learner that updates rows.  Collective. */
 tally_status row_step_train(tally_run *run, train_speed speed);

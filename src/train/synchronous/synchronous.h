@@ -3,7 +3,7 @@
 #ifndef TALLY_TRAIN_SYNCHRONOUS_SYNCHRONOUS_H
 #define TALLY_TRAIN_SYNCHRONOUS_SYNCHRONOUS_H
 
-#include "train/loop/loop.h"
+#include "train/common/loop/loop.h"
 
 /* Collective. */
 tally_status synchronous_train(tally_run *run, train_speed speed);

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# The simulated rows of run/interfaces/link_bytes.py.
+# The simulated rows of api/interfaces/link_bytes.py.
 . "$(dirname "$0")/../lib.sh"
 
-table=$(realpath "$(dirname "$0")/../../run/interfaces/link_bytes.py")
+table=$(realpath "$(dirname "$0")/../../api/interfaces/link_bytes.py")
 cd "$work" && python3 -B "$table" || fail "see the table"
 finish

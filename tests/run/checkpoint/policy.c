@@ -9,7 +9,7 @@
 #include "run/example.h"
 #include "support/errand.h"
 #include "support/expect.h"
-#include "train/learner/learner.h"
+#include "train/common/learner/learner.h"
 
 #include <math.h>
 #include <stdio.h>

@@ -21,7 +21,7 @@
 #include "run/internals.h"
 #include "run/metrics/metrics.h"
 #include "run/resume/changes.h"
-#include "train/observer.h"
+#include "train/common/observer.h"
 #include "train/trainer.h"
 
 #include <inttypes.h>

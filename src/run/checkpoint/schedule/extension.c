@@ -9,8 +9,8 @@
 #include "data/json.h"
 #include "optim/schedule/schedule.h"
 #include "run/checkpoint/description.h"
-#include "train/learner/learner.h"
-#include "train/observer.h"
+#include "train/common/learner/learner.h"
+#include "train/common/observer.h"
 
 #include <inttypes.h>
 #include <math.h>

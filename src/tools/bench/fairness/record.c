@@ -10,8 +10,8 @@
 #include "tools/bench/scaling/measurement.h"
 #include "tools/console/json.h"
 #include "tools/report/annotations.h"
-#include "train/local/mix.h"
-#include "train/row_server/service.h"
+#include "train/other/local/mix.h"
+#include "train/other/row_server/service.h"
 #include "train/server/coding.h"
 #include "train/trainer.h"
 

@@ -9,7 +9,7 @@
  *                  for the weights are read and moved for one sample as for all
  *     work         what the exchange computes on one rank alone: coding, counting,
  *                  products.  Not the adding of sums
- *     exchange     all waiting for the network: train/cost.h
+ *     exchange     all waiting for the network: train/common/cost.h
  *
  * The figures are means over whole rounds of a long run, without SparseLoCo's last round.  A message
  * of variable length counts with its upper bound, which for `threshold` can be far too high. */

@@ -4,7 +4,7 @@
 
 #include "base/text.h"
 #include "run/internals.h"
-#include "train/pipeline/pipeline.h"
+#include "train/other/pipeline/pipeline.h"
 
 #include <xxhash.h>
 

@@ -3,8 +3,8 @@
 #ifndef TALLY_TOOLS_EXPORT_LANGUAGE_CHAT_H
 #define TALLY_TOOLS_EXPORT_LANGUAGE_CHAT_H
 
+#include "api/inference/inference.h"
 #include "data/text/chat.h"
-#include "tools/inference/inference.h"
 
 typedef struct export_chat {
     json_t *templates;    /* owned: by name, with "default" unless there is none */

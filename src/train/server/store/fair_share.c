@@ -8,7 +8,7 @@
  * of computation, and either credit lets a worker start.  A slow worker earns seconds as quickly as a
  * fast one, so it delays nobody after its first push.  Nobody waits for a worker whose push is overdue. */
 
-#include "train/async_stats.h"
+#include "train/common/async_stats.h"
 #include "train/server/store/serve.h"
 
 #include <math.h>

@@ -3,7 +3,7 @@
  * An oversized push ends the run instead, because Open MPI 4.1 has overrun the buffer by then. */
 
 #include "data/sequences.h"
-#include "train/learner/byzantine.h"
+#include "train/common/learner/byzantine.h"
 #include "train/server/store/serve.h"
 
 #include <math.h>

@@ -4,14 +4,14 @@
 #define TALLY_TRAIN_SERVER_STORE_H
 
 #include "base/allocation.h"
-#include "train/async_stats.h"
+#include "train/common/async_stats.h"
+#include "train/common/step_reporter.h"
 #include "train/server/arrivals.h"
 #include "train/server/coding.h"
 #include "train/server/near.h"
 #include "train/server/server.h"
 #include "train/server/store/client.h"
 #include "train/server/tickets.h"
-#include "train/step_reporter.h"
 
 enum { SCORES_KEPT = 256 };
 

@@ -16,7 +16,7 @@
 #include "data/shards.h"
 #include "kernels/vector/arrays.h"
 #include "model/score.h"
-#include "train/batch.h"
+#include "train/common/batch.h"
 #include "train/nap.h"
 #include "train/server/worker/worker.h"
 

@@ -11,7 +11,7 @@
 
 #include "base/status.h"
 #include "comm/progress_on_demand.h"
-#include "train/learner/learner.h"
+#include "train/common/learner/learner.h"
 #include "train/server/near.h"
 #include "train/server/plugin_message.h"
 #include "train/server/store/service.h"

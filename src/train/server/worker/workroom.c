@@ -1,7 +1,7 @@
 /* workroom.c — room for a worker's gradient and messages, and letting go of them. */
 
 #include "base/scalar.h"
-#include "train/learner/byzantine.h"
+#include "train/common/learner/byzantine.h"
 #include "train/server/worker/worker.h"
 
 /* The pieces of all slices by falling coordinate: as the backward pass ends them. */

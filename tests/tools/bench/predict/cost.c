@@ -8,7 +8,7 @@
 #include "comm/collective/choice.h"
 #include "parallel/exchange/exchange.h"
 #include "support/expect.h"
-#include "train/cost.h"
+#include "train/common/cost.h"
 
 #include <math.h>
 #include <stdio.h>

@@ -3,7 +3,7 @@
 #include "data/source.h"
 #include "support/errand.h"
 #include "support/expect.h"
-#include "train/async_stats.h"
+#include "train/common/async_stats.h"
 
 #include <math.h>
 #include <stdio.h>

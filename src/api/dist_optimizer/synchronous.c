@@ -1,0 +1,105 @@
+/* synchronous.c — drives trainer lockstep: vote, local SGD, DiLoCo and gossip.
+ *
+ * The trainer yields after each step.  There the program's weights and learning rate
+ * replace the run's, and the state can be saved.  The run is opened without an end, and
+ * finish gives it one. */
+
+#include "api/dist_optimizer/dist_optimizer.h"
+#include "comm/monitor/watch.h"
+#include "run/accounting.h"
+#include "train/other/local/mix.h"
+#include "train/synchronous/report.h"
+
+#include <inttypes.h>
+#include <math.h>
+#include <string.h>
+
+static tally_status gradient(tally_objective *f, const tally_real *w, tally_samples s,
+                             tally_real *g, tally_listener listener, tally_score *score)
+{
+    const tally_dist_optimizer *o = f->inner;
+
+    if (o->g && w != o->run.w && memcmp(w, o->run.w, dist_vector_bytes(o)) != 0)
+        return TALLY_FAIL(UNSUPPORTED,
+                          "optimizer %s needs the gradient at another point than the "
+                          "weights, which a program with its own loop does not compute",
+                          o->run.options->rule);
+    /* The trainer recognizes divergence by the loss, and a vote would hide it. */
+    if (o->g && !tally_all_finite(o->g, f->layout.length))
+        score->loss_sum = (double)NAN;
+    return dist_copy_gradient(o, s.weight, g, listener, score);
+}
+
+static tally_status after_step(tally_run *run, const tally_score *score, double rate,
+                               bool stop)
+{
+    tally_dist_optimizer *o = run->objective->inner;
+
+    (void)score, (void)rate, (void)stop;
+    tally_watch_step(run->comm, run->step + 1);
+    if (run->metrics &&
+        (!run->options->log_every || run->step % run->options->log_every == 0)) {
+        const job_counters counters = job_counters_of(run);
+
+        TALLY_TRY(job_counters_log(&counters));
+    }
+    return o->finishing ? TALLY_OK : coroutine_yield(&o->trainer);
+}
+
+static tally_status open(tally_dist_optimizer *o)
+{
+    if (o->run.rule.ops->asks)
+        return TALLY_FAIL(UNSUPPORTED,
+                          "optimizer %s evaluates each batch several times, which a "
+                          "program with its own loop does not do",
+                          o->run.options->rule);
+    if (o->run.mix.ops->rests)
+        return TALLY_FAIL(UNSUPPORTED,
+                          "mix %s chooses the samples of each rank, which a program "
+                          "with its own loop does itself: use mix outer",
+                          o->run.mix.ops->about.name);
+    o->ops.gradient = gradient;
+    o->run.after_step = after_step;
+    return TALLY_OK;
+}
+
+static tally_status step(tally_dist_optimizer *o, tally_real *w)
+{
+    memcpy(o->run.w, w, dist_vector_bytes(o));
+    o->run.schedule.rate = o->lr;
+    TALLY_TRY(coroutine_resume(&o->trainer));
+    memcpy(w, o->run.w, dist_vector_bytes(o));
+    return TALLY_OK;
+}
+
+static tally_status check_step_counts(tally_dist_optimizer *o)
+{
+    uint64_t first, other;
+
+    TALLY_TRY(tally_gather_wait(&o->arrivals));
+    memcpy(&first, o->arrivals.all, sizeof first);
+    for (int rank = 1; rank < o->comm->size; rank++) {
+        memcpy(&other, o->arrivals.all + (size_t)rank * sizeof other, sizeof other);
+        if (other != first)
+            return TALLY_FAIL(MISMATCH,
+                              "rank 0 took %" PRIu64 " steps and rank %d took %" PRIu64
+                              ": all ranks must take the same number",
+                              first, rank, other);
+    }
+    return TALLY_OK;
+}
+
+/* Where the ranks' weights differ, a last step without a gradient ends the round. */
+static tally_status finish(tally_dist_optimizer *o, tally_real *w)
+{
+    tally_run *run = &o->run;
+    bool differs = tally_mix_differs(&run->mix, run->step);
+
+    TALLY_TRY(check_step_counts(o));
+    if (!o->trainer.started && (run->step == 0 || !differs)) return TALLY_OK;
+    run->steps = run->step + differs;
+    if (differs) run->mix.terms.steps = run->steps;
+    return step(o, w);
+}
+
+const dist_driver dist_synchronous = {open, step, finish};

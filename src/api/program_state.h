@@ -1,0 +1,48 @@
+/* program_state.h — state as bytes, for a program that writes its own checkpoints. */
+
+#ifndef TALLY_API_PROGRAM_STATE_H
+#define TALLY_API_PROGRAM_STATE_H
+
+#include "tally/run.h"
+
+#include "run/checkpoint/arrays.h"
+
+enum { TALLY_STATE_MAX_PARTS = 6, TALLY_STATE_MAX_KEYS = 6 };
+
+/* Everything is borrowed. */
+typedef struct tally_program_state {
+    const char *what; /* for error messages: "the state of the exchange" */
+    tally_part parts[TALLY_STATE_MAX_PARTS];
+    size_t part_count;
+    /* Keys and values that must be the same when the state is restored. */
+    const char *metadata[2 * TALLY_STATE_MAX_KEYS];
+    char layout[17], ranks[12], rank[12]; /* values that `metadata` may point to */
+    char group[12]; /* of local SGD, which need not be the same; empty: none */
+} tally_program_state;
+
+/* Fills s->layout, s->ranks and s->rank. */
+void tally_program_state_identify(tally_program_state *s, const tally_layout *layout,
+                                  const tally_comm *comm);
+
+/* The caller frees *bytes.  Local. */
+tally_status tally_program_state_save(const tally_program_state *s, uint64_t step,
+                                      void **bytes, size_t *size);
+
+/* Before a restore: if the state has another form of the run's exchange,
+ * opens x again in that form.  Local if comm is NULL, otherwise collective. */
+tally_status tally_program_state_adopt(tally_run *run, tally_exchange *x,
+                                       tally_comm *comm, const void *bytes,
+                                       size_t size);
+
+/* After local restores, which some ranks may lack: all take the step of the latest state, and its
+ * form of the exchange.  Collective. */
+tally_status tally_program_state_agree(tally_run *run, tally_exchange *x,
+                                       uint64_t *step);
+
+/* Changes nothing on failure.  Local if comm is NULL; otherwise collective, and all ranks
+ * must restore the same step. */
+tally_status tally_program_state_restore(const tally_program_state *s, tally_comm *comm,
+                                         const void *bytes, size_t size,
+                                         uint64_t *step);
+
+#endif

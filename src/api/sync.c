@@ -1,0 +1,431 @@
+/* sync.c — the public calls for a program that owns its training loop.
+ *
+ * The program reports tensors in any order, and may leave some out.  This file turns that
+ * into the contiguous range that the gradient synchronizer expects, and keeps the job's
+ * records.  Nothing allocates after the first step has begun. */
+
+#include "api/sync.h"
+
+#include "api/program_state.h"
+#include "base/declaration.h"
+#include "base/status.h"
+#include "comm/comm.h"
+#include "comm/monitor/survey.h"
+#include "comm/monitor/watch.h"
+#include "comm/tags.h"
+#include "parallel/buckets/plan.h"
+#include "parallel/exchange/exchange.h"
+#include "parallel/exchange/levels.h"
+#include "parallel/exchange/powersgd.h"
+#include "parallel/plugin/state.h"
+#include "run/accounting.h"
+#include "run/checkpoint/checkpoint.h"
+#include "run/checkpoint/manifest.h"
+#include "run/config/names.h"
+#include "run/health/identity.h"
+#include "run/metrics/metrics.h"
+#include "run/metrics/timeline.h"
+#include "run/plan/exchange/form.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+tally_status tally_sync_new(tally_sync **s)
+{
+    *s = calloc(1, sizeof **s);
+    if (!*s) return TALLY_FAIL(MEMORY, "no memory for an exchange");
+    return TALLY_OK;
+}
+
+/* ---- what is exchanged, and how ---- */
+
+/* What a loop of its own reads of the options of a run. */
+static const char options[] =
+    "strategy exchange codec aggregate bucket seed patience timeout out log_every trace "
+    "trace_spans";
+
+tally_status sync_refuse_admm(const char *trainer, tally_status status,
+                              const char *strategies)
+{
+    if (!trainer || !tally_spec_provides(&tally_trainer_family, trainer, "full_batch"))
+        return TALLY_OK;
+    return tally_fail(
+        status, __FILE__, __LINE__, __func__,
+        "pdADMM and the other ADMM strategies solve for the weights and activations of each "
+        "layer and use no gradient, so a program with its own gradient needs strategy %s",
+        strategies);
+}
+
+static tally_status check_strategy(const char *name)
+{
+    const tally_about *strategy = tally_spec_member(&tally_strategy_family, name);
+
+    if (!strategy || (tally_strategy_value(strategy, "exchange") &&
+                      !tally_strategy_value(strategy, "mix")))
+        return TALLY_OK;
+    TALLY_TRY(sync_refuse_admm(tally_strategy_value(strategy, "trainer"), TALLY_OPTION,
+                               "allreduce, vote or powersgd"));
+    return TALLY_FAIL(OPTION,
+                      "strategy %s is more than an exchange of gradients; choose "
+                      "allreduce, vote or powersgd. For async and local steps, use "
+                      "DistOptimizer (in C, dist_optimizer.h)",
+                      name);
+}
+
+tally_status tally_sync_set(tally_sync *s, const char *name, const char *value)
+{
+    const char *nearest = NULL;
+    char field[TALLY_LABEL_MOST];
+
+    if (!tally_config_field_is_of(tally_config_field(name, field), options) &&
+        tally_config_knows(name, &nearest))
+        return TALLY_FAIL(
+            OPTION,
+            "%s is up to the program, which owns the training loop; the "
+            "available options are strategy, exchange, compression, aggregate, bucket, seed, "
+            "stall_timeout, timeout, output, log_every, trace and trace_spans",
+            name);
+    if (strcmp(field, "strategy") == 0) TALLY_TRY(check_strategy(value));
+    return tally_run_set(&s->settings, name, value);
+}
+
+tally_status tally_sync_add(tally_sync *s, const char *name, tally_tensor_kind kind,
+                            size_t dimensions, const size_t *shape)
+{
+    return tally_layout_add(&s->layout, name, kind, dimensions, shape);
+}
+
+void tally_sync_watch(tally_sync *s,
+                      void (*stalled)(void *context, const char *sentence),
+                      void *context)
+{
+    s->observer = (tally_observer){.stalled = stalled, .context = context};
+}
+
+const tally_layout *tally_sync_layout(const tally_sync *s)
+{
+    return &s->layout;
+}
+
+/* ---- open ---- */
+
+static tally_status open_local(tally_sync *s)
+{
+    const tally_layout *layout = &s->layout;
+    bool whole;
+
+    if (layout->length == 0)
+        return TALLY_FAIL(OPTION,
+                          "there is nothing to exchange: no tensor was declared");
+    /* The program has the optimizer, so the exchange must imply none. */
+    TALLY_TRY(tally_run_set(&s->settings, "rule", "sgd"));
+    TALLY_TRY(tally_config_resolve(&s->settings));
+    TALLY_TRY(plan_program_exchange(&s->settings, s->comm->size, s->comm->nodes,
+                                    layout->length, NULL));
+    const tally_config *o = s->options = s->settings.options;
+
+    TALLY_TRY(tally_exchange_is_whole(o->exchange, o->aggregate, &whole));
+    whole |= tally_spec_provides(&tally_codec_family, o->codec, "per_tensor_messages");
+    TALLY_TRY(tally_plan(layout, whole ? 0 : o->bucket * 1024, &s->buckets,
+                         &s->bucket_count));
+    s->exchange = (tally_exchange){
+        .codec = o->codec, .aggregate = o->aggregate, .in_place = true};
+    s->gradient =
+        (gradient_sync){.exchange = &s->exchange,
+                        .buffer = tally_allocate(layout->length, sizeof(tally_real))};
+    s->ready = calloc(layout->count, sizeof *s->ready);
+    if (s->gradient.buffer && s->ready) return TALLY_OK;
+    return TALLY_FAIL(MEMORY, "no memory for the gradient of %zu weights",
+                      layout->length);
+}
+
+static tally_status open_folder(tally_sync *s, const job_outline *job)
+{
+    const char *path = s->options->out;
+    char metrics[4096];
+
+    if (!path) return TALLY_OK;
+    snprintf(metrics, sizeof metrics, "%s/metrics.jsonl", path);
+    TALLY_TRY(tally_folder_open(&s->folder, s->comm, path, false));
+    TALLY_TRY(tally_manifest_write(job, s->comm, s->folder));
+    const tally_status status =
+        s->comm->rank == 0 ? tally_metrics_open(&s->metrics, metrics, 0) : TALLY_OK;
+
+    return tally_agree(
+        s->comm, status ? status : tally_metrics_open_events(s->metrics, path, 0));
+}
+
+static void warn_of_unused_options(const tally_sync *s)
+{
+    const tally_config *o = s->options;
+    char message[TALLY_SENTENCE_MOST];
+
+    if (s->exchange.ops->codes || s->comm->rank != 0 || !s->observer.stalled) return;
+    const char *uncompressed = powersgd_warning(&s->exchange);
+
+    if (uncompressed) s->observer.stalled(s->observer.context, uncompressed);
+    if (tally_config_is_default("codec", o->codec) &&
+        tally_config_is_default("aggregate", o->aggregate))
+        return;
+    snprintf(
+        message, sizeof message,
+        "exchange %s does not use compressor %.200s and aggregate %.200s: choose exchange "
+        "gather",
+        s->exchange.ops->about.name, o->codec, o->aggregate);
+    s->observer.stalled(s->observer.context, message);
+}
+
+tally_status tally_sync_open(tally_sync *s, tally_comm *comm)
+{
+    s->given = comm;
+    if (comm->watch) { /* another one is open on it, and may be in the middle of a step */
+        TALLY_TRY(tally_comm_split(comm, 0, comm->rank, &s->split));
+        comm = s->split;
+    }
+    s->comm = comm;
+    TALLY_TRY(tally_agree(comm, open_local(s)));
+    const tally_config *o = s->options;
+    const job_outline job = {.comm = comm,
+                             .options = o,
+                             .trainer = "lockstep",
+                             .layout = &s->layout,
+                             .buckets = s->buckets,
+                             .model = &s->layout,
+                             .bucket_count = s->bucket_count};
+
+    TALLY_TRY(tally_identity_check(&job, NULL));
+    tally_stall_open(&s->stall, comm, &s->observer, &s->step, o->patience);
+    s->stall.collective = true;
+    TALLY_TRY(tally_stall_watch(&s->stall, job));
+    s->watched = true;
+    TALLY_TRY(tally_timeline_open(&s->timeline, &job));
+    TALLY_TRY(tally_agree(comm, tally_exchange_open(&s->exchange, o->exchange, comm,
+                                                    &s->layout, s->buckets,
+                                                    s->bucket_count, o->seed)));
+    warn_of_unused_options(s);
+    TALLY_TRY(open_folder(s, &job));
+    s->opened = true;
+    return tally_comm_set_clock(comm);
+}
+
+/* ---- a step ---- */
+
+static job_counters counters_of(const tally_sync *s)
+{
+    const tally_traffic *t = &s->comm->traffic[TALLY_EXCHANGE];
+
+    return (job_counters){.metrics = s->metrics,
+                          .step = s->step,
+                          .comm = s->comm,
+                          .spent = &s->spent,
+                          .sent = t->bytes_sent,
+                          .sent_away = t->sent_away};
+}
+
+tally_status sync_guard(tally_sync *s, tally_status status)
+{
+    if (!s->failure) return s->failure = status;
+    return tally_fail(s->failure, __FILE__, __LINE__, __func__,
+                      "step %llu of the exchange has failed: close it",
+                      (unsigned long long)s->step + 1);
+}
+
+tally_status tally_sync_begin(tally_sync *s, double rate, tally_real **g)
+{
+    TALLY_TRY(sync_guard(s, TALLY_OK));
+    tally_watch_step(s->comm, s->step + 1);
+    if (!s->taken && !s->in_step)
+        TALLY_TRY(sync_guard(
+            s, tally_program_state_agree(&s->settings, &s->exchange, &s->step)));
+    s->began = tally_now(s->comm);
+    if (s->last_ended <= 0) s->last_ended = s->began;
+    TALLY_TRY(gradient_sync_begin(&s->gradient, s->step, rate, g));
+    memset(s->ready, 0, s->layout.count * sizeof *s->ready);
+    s->first_ready = s->layout.count;
+    s->in_step = true;
+    return TALLY_OK;
+}
+
+tally_status tally_sync_ready(tally_sync *s, size_t i)
+{
+    const tally_layout *layout = &s->layout;
+    double begin = tally_now(s->comm);
+
+    TALLY_TRY(sync_guard(s, TALLY_OK));
+    if (i >= layout->count)
+        return TALLY_FAIL(OPTION, "there is no tensor %zu: only %zu were declared", i,
+                          layout->count);
+    if (!s->in_step)
+        return TALLY_FAIL(
+            OPTION,
+            "%s was marked ready outside of a step: call tally_sync_begin first",
+            layout->tensors[i].name);
+    if (s->ready[i])
+        return TALLY_FAIL(OPTION, "%s was marked ready for the second time in one step",
+                          layout->tensors[i].name);
+    s->ready[i] = true;
+    while (s->first_ready > 0 && s->ready[s->first_ready - 1])
+        s->first_ready--;
+    if (s->first_ready < layout->count)
+        TALLY_TRY(sync_guard(
+            s, gradient_sync_ready(&s->gradient,
+                                   layout->tensors[s->first_ready].span.first)));
+    TALLY_TRY(sync_guard(s, tally_poll(s->comm)));
+    s->spent.exchange += tally_now(s->comm) - begin;
+    return TALLY_OK;
+}
+
+tally_status sync_end_step(tally_sync *s, double begin)
+{
+    uint64_t every = s->options->log_every ? s->options->log_every : 100;
+    double now = tally_now(s->comm);
+
+    s->in_step = false;
+    s->spent.gradient += begin - s->began;
+    s->spent.exchange += now - begin;
+    s->spent.steps += now - s->last_ended;
+    s->last_ended = now;
+    s->taken++;
+    if (++s->step % every != 0) return TALLY_OK;
+    const job_counters counters = counters_of(s);
+    return job_counters_log(&counters);
+}
+
+tally_status tally_sync_finish(tally_sync *s, tally_real **agreed)
+{
+    double begin = tally_now(s->comm);
+
+    TALLY_TRY(sync_guard(s, TALLY_OK));
+    if (!s->in_step)
+        return TALLY_FAIL(OPTION,
+                          "no step is in progress: call tally_sync_begin first");
+    TALLY_TRY(
+        sync_guard(s, gradient_sync_finish_into(&s->gradient, s->gradient.buffer)));
+    *agreed = s->gradient.buffer;
+    return sync_end_step(s, begin);
+}
+
+uint64_t tally_sync_steps(const tally_sync *s)
+{
+    return s->step;
+}
+
+/* ---- records ---- */
+
+tally_status tally_sync_metric(tally_sync *s, const char *name, double value)
+{
+    if (!s->metrics) return TALLY_OK;
+    TALLY_TRY(tally_lock_confirm(s->folder->lock));
+    return tally_metric(s->metrics, name, s->step, value);
+}
+
+tally_status tally_sync_ledger(tally_sync *s, tally_ledger *ledger)
+{
+    *ledger = (tally_ledger){0};
+    uint64_t from = s->step > s->taken ? s->step - s->taken : 0;
+    TALLY_TRY(tally_agree(
+        s->comm, tally_exchange_ledger(&s->exchange, from, from + s->taken, ledger)));
+    return tally_ledger_gather(ledger, s->comm);
+}
+
+/* A rank that ends while others take another step is told of as a mismatch; else they
+ * would wait for it in vain. */
+static tally_status say_farewell(tally_comm *c)
+{
+    tally_gather g;
+    tally_status status = tally_gather_open(&g, c, TALLY_CONTROL, FAREWELL_NUMBER, 0);
+
+    g.task.what = TALLY_FAREWELL;
+    if (!status) status = tally_gather_start(&g, NULL);
+    if (!status) status = tally_gather_wait(&g);
+    tally_gather_close(&g);
+    return status;
+}
+
+static tally_status log_totals(tally_sync *s)
+{
+    const job_counters counters = counters_of(s);
+    tally_result result = {0};
+    tally_status status = tally_sync_ledger(s, &result.ledger);
+
+    if (!status) status = job_counters_log_ranks(&counters, s->taken, &result);
+    tally_ledger_close(&result.ledger);
+    return status;
+}
+
+tally_status tally_sync_end(tally_sync *s)
+{
+    if (!s->opened || s->failure) return TALLY_OK;
+    s->opened = false;
+    TALLY_TRY(say_farewell(s->given));
+    if (!s->options->out && !s->options->trace) return TALLY_OK;
+    TALLY_TRY(log_totals(s));
+    TALLY_TRY(tally_agree(s->comm, tally_metrics_check(s->metrics)));
+    return tally_timeline_write(s->timeline, s->folder ? s->folder->lock : NULL);
+}
+
+void tally_sync_close(tally_sync *s)
+{
+    if (!s) return;
+    tally_exchange_close(&s->exchange);
+    /* The other ranks may still wait for this one. */
+    if (s->failure && s->given->size > 1) s->given->ragged = true;
+    tally_metrics_close(s->metrics);
+    tally_folder_close(s->folder);
+    tally_timeline_close(s->timeline);
+    tally_stall_close(&s->stall);
+    if (s->watched) tally_watch_close(s->given); /* which shares it with s->split */
+    if (s->split) s->split->watch = NULL;
+    tally_comm_close(s->split);
+    tally_config_close(&s->settings);
+    tally_layout_close(&s->layout);
+    free(s->buckets);
+    free(s->gradient.buffer);
+    free(s->ready);
+    free(s);
+}
+
+/* ---- state for the program's checkpoint ---- */
+
+static tally_status describe_state(tally_sync *s, tally_program_state *state)
+{
+    static const char what[] = "the state of the exchange";
+
+    if (!s->opened)
+        return TALLY_FAIL(OPTION, "%s is available only after tally_sync_open", what);
+    if (s->in_step)
+        return TALLY_FAIL(OPTION, "%s is available only between steps", what);
+    *state = (tally_program_state){
+        .what = what,
+        .parts = {{"exchange", &s->exchange.state},
+                  {"aggregate", &s->exchange.aggregator.state},
+                  {PLUGIN_PART, plugin_state_of(&s->exchange)}},
+        .part_count = 3,
+        .metadata = { "format", "tally exchange 1", "exchange", s->options->exchange,
+                  "codec", s->options->codec, "layout", state->layout, "ranks",
+                  state->ranks, "rank", state->rank}
+    };
+    tally_program_state_identify(state, &s->layout, s->comm);
+    return TALLY_OK;
+}
+
+tally_status tally_sync_save(tally_sync *s, void **bytes, size_t *size)
+{
+    tally_program_state state;
+
+    TALLY_TRY(describe_state(s, &state));
+    return tally_program_state_save(&state, s->step, bytes, size);
+}
+
+tally_status tally_sync_restore(tally_sync *s, const void *bytes, size_t size)
+{
+    tally_program_state state;
+
+    TALLY_TRY(describe_state(s, &state));
+    s->gradient.had_no_rate = false;
+    TALLY_TRY(tally_program_state_adopt(&s->settings, &s->exchange, NULL, bytes, size));
+    TALLY_TRY(describe_state(s, &state));
+    exchange_note_restore(&s->exchange);
+    return tally_program_state_restore(&state, NULL, bytes, size, &s->step);
+}

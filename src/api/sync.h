@@ -1,0 +1,55 @@
+/* sync.h — the state of a program that owns its loop: see tally/sync.h. */
+
+#ifndef TALLY_API_SYNC_H
+#define TALLY_API_SYNC_H
+
+#include "tally/run.h"
+#include "tally/sync.h"
+
+#include "parallel/buckets/gradient_sync.h"
+#include "run/health/stall.h"
+
+struct tally_sync {
+    /* What the program sets before open. */
+    tally_run settings; /* collects options by tally_run_set; never opened */
+    tally_layout layout;
+    tally_observer observer;
+
+    /* Set by open; owned unless noted. */
+    bool opened, watched;
+    const tally_config *options; /* borrowed from the settings */
+    tally_comm *given;           /* borrowed */
+    tally_comm *split;           /* of a comm that has a watchdog already; else NULL */
+    tally_comm *comm;            /* one of these two */
+    tally_span *buckets;
+    size_t bucket_count;
+    tally_exchange exchange;
+    gradient_sync gradient; /* its buffer also receives the result */
+    stall_monitor stall;
+    struct tally_folder *folder;
+    struct tally_metrics *metrics;
+    struct tally_timeline *timeline;
+
+    /* The current step. */
+    tally_status failure; /* of a step, whose messages may still be pending */
+    bool in_step;
+    bool *ready;        /* of each tensor */
+    size_t first_ready; /* tensors [first_ready, count) are all ready */
+    double began, last_ended;
+
+    uint64_t step;  /* finished steps, with those before a restored state */
+    uint64_t taken; /* finished steps of this process */
+    tally_spent spent;
+};
+
+/* Returns `status` if that trainer, which may be NULL, is ADMM.  The message recommends `strategies`. */
+tally_status sync_refuse_admm(const char *trainer, tally_status status,
+                              const char *strategies);
+
+/* Returns the status of a part of a step.  After a failure only close is left. */
+tally_status sync_guard(tally_sync *s, tally_status status);
+
+/* Records a step whose last wait for the other ranks began at time `begin`. */
+tally_status sync_end_step(tally_sync *s, double begin);
+
+#endif

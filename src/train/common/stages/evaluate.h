@@ -1,0 +1,54 @@
+/* evaluate.h — evaluates a chain of dense layers whose current weights are on different ranks. */
+
+#ifndef TALLY_TRAIN_COMMON_STAGES_EVALUATE_H
+#define TALLY_TRAIN_COMMON_STAGES_EVALUATE_H
+
+#include "tally/collective.h"
+#include "tally/run.h"
+
+#include "base/allocation.h"
+#include "comm/collective/records/fold.h"
+#include "comm/nodes.h"
+
+/* Each stage has ranks that are consecutive in rank_order.  Ranks after the last stage take no part. */
+typedef struct stage_layout {
+    int stages, replicas;
+    const size_t *first; /* stage s has the dense layers [first[s], first[s + 1]) */
+    int larger; /* the first so many stages end with one more rank, which takes no part */
+    const tally_nodes *rank_order;
+} stage_layout;
+
+typedef struct stage_evaluator {
+    /* The trainer sets these, and zeroes the rest.  Pointers are borrowed. */
+    tally_comm *comm;
+    const tally_objective *net;
+    const tally_sampler *sampler;
+    const tally_real *w;
+    stage_layout layout;
+
+    tally_arena arena;
+    tally_real *x, *y; /* a layer's input and output */
+
+    /* One message is being sent while the other is filled. */
+    struct stage_rows {
+        tally_real *values;
+        int32_t *labels;
+        tally_request sent[2];
+    } messages[2];
+
+    tally_record_fold scores;
+} stage_evaluator;
+
+/* Whether the activations of these samples are more bytes between hosts than the weights for all
+ * ranks.  The trainer must then share the weights before stage_evaluate.  Local. */
+bool stage_evaluation_needs_weights(const stage_evaluator *e, tally_split split,
+                                    uint64_t max_rows);
+
+/* Scores a split, or evenly spaced samples if it has more than max_rows.  Only the first call
+ * allocates.  Collective. */
+tally_status stage_evaluate(stage_evaluator *e, tally_split split, uint64_t max_rows,
+                            tally_score *score);
+
+void stage_evaluator_close(stage_evaluator *e);
+
+#endif
