@@ -12,12 +12,12 @@
 #include "comm/transport/virtual/pool.h"
 #include "data/loader.h"
 #include "optim/optimizer/rule.h"
+#include "plan/recipe/recipe.h"
 #include "run/checkpoint/policy.h"
 #include "run/config/precedence.h"
 #include "run/health/binding.h"
 #include "run/internals.h"
 #include "run/memory/fit.h"
-#include "run/plan/job.h"
 #include "run/plan/plan.h"
 #include "run/setup/batch_norm.h"
 #include "train/common/learner/host_weights.h"
@@ -189,7 +189,7 @@ uint64_t tally_footprint_max_micro_batch(const tally_run *run, const plan_facts 
     if (!plan_compute(run, facts, NULL, &plan) && memory_plan_applies(plan.options)) {
         planned.config = plan.config;
         planned.options = plan.options;
-        planned.workers = (int)plan_job_of(&plan, facts).recipe.workers;
+        planned.workers = (int)recipe_of(&plan, facts).workers;
         const memory_job job = job_to_check(&planned, &host);
 
         if (memory_fit_micro_batch(&job, host, limits_of(&planned), &max))

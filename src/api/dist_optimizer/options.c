@@ -3,7 +3,7 @@
 #include "api/dist_optimizer/dist_optimizer.h"
 #include "base/spec/pairs.h"
 #include "parallel/exchange/powersgd.h"
-#include "run/plan/job.h"
+#include "plan/recipe/recipe.h"
 #include "run/plan/plan.h"
 #include "train/common/observer.h"
 #include "train/server/consistency/consistency.h"
@@ -51,13 +51,13 @@ static int count_workers(const tally_dist_optimizer *o)
 /* The results become settings, because a run without data derives nothing when it is opened. */
 static tally_status apply_recipe(tally_dist_optimizer *o, void (*rules)(recipe *r))
 {
-    plan_job j = plan_job_of(&o->run, NULL);
-    const settings *s = j.settings;
+    recipe r = recipe_of(&o->run, NULL);
+    const settings *s = r.settings;
 
-    j.recipe.workers = count_workers(o);
-    rules(&j.recipe);
-    TALLY_TRY(j.status);
-    o->lr_factor *= j.recipe.rate;
+    r.workers = count_workers(o);
+    rules(&r);
+    TALLY_TRY(r.status);
+    o->lr_factor *= r.rate;
     for (size_t i = 0; i < s->derived_count; i++)
         TALLY_TRY(tally_run_set(&o->run, s->derived[i].name, s->derived[i].value));
     return plan_resolve(&o->run);
@@ -69,16 +69,17 @@ static tally_status apply_recipe(tally_dist_optimizer *o, void (*rules)(recipe *
 static tally_status adapt_momentum(tally_dist_optimizer *o, const recipe *r)
 {
     const uint64_t workers = (uint64_t)count_workers(o);
-    const uint64_t pushes =
-        tally_lookahead_pushes((uint64_t)r->get(r, "consistency.pushes"), workers);
+    const uint64_t pushes = tally_lookahead_pushes(
+        (uint64_t)recipe_number(r, "consistency.pushes"), workers);
     const double updates = (double)workers / (double)pushes;
     char beta[32];
 
     if (updates <= 1) return TALLY_OK;
     o->lr_factor = 1 / updates;
-    if (r->has(r, "rule.form") || r->has(r, "rule.decay")) return TALLY_OK;
+    if (recipe_uses(r, "rule.form") || recipe_uses(r, "rule.decay")) return TALLY_OK;
     o->lr_factor /= updates;
-    snprintf(beta, sizeof beta, "%.9g", 1 - (1 - r->get(r, "rule.beta")) / updates);
+    snprintf(beta, sizeof beta, "%.9g",
+             1 - (1 - recipe_number(r, "rule.beta")) / updates);
     TALLY_TRY(tally_run_set(&o->run, "rule.beta", beta));
     return plan_resolve(&o->run);
 }
@@ -89,14 +90,14 @@ tally_status dist_resolve_options(tally_dist_optimizer *o)
     TALLY_TRY(tally_config_copy(&o->run, &o->request, NULL));
     TALLY_TRY(set_defaults(&o->run));
     TALLY_TRY(plan_resolve(&o->run));
-    const plan_job j = plan_job_of(&o->run, NULL);
+    const recipe r = recipe_of(&o->run, NULL);
 
     o->lr_factor = 1;
-    o->servers_optimize = plan_has(&j, "server_ranks") && !plan_has(&j, "plain_sgd");
+    o->servers_optimize = r.has[CAP_server_ranks] && !r.has[CAP_plain_sgd];
     if (!o->servers_optimize) return TALLY_OK;
     TALLY_TRY(apply_recipe(o, server_choose_consistency));
-    if (plan_has(&j, "momentum_sgd") && plan_has(&j, "predicted_weights"))
-        return adapt_momentum(o, &j.recipe);
+    if (r.has[CAP_momentum_sgd] && r.has[CAP_predicted_weights])
+        return adapt_momentum(o, &r);
     return apply_recipe(o, server_correct_optimizer);
 }
 

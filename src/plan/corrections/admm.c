@@ -1,4 +1,4 @@
-/* recipe.c — the recipe of pdADMM.
+/* admm.c — the recipe of pdADMM.
  *
  * With input_norm, the trainer adapts layer 1 to the samples, so no value depends on their scale.
  * Graphs have few samples and many features: they keep the paper's growth stages and gradient steps.
@@ -31,14 +31,14 @@ static const struct key {
 
 static const char *value_of(const recipe *r, const struct key *key)
 {
-    if (r->has(r, "graph_nodes")) return key->for_graphs;
-    return r->has(r, "data.target") ? key->for_regression : key->for_classes;
+    if (r->has[CAP_graph_nodes]) return key->for_graphs;
+    return recipe_uses(r, "data.target") ? key->for_regression : key->for_classes;
 }
 
 static bool has_growth_stages(const recipe *r)
 {
-    const tally_substring grow = r->given(r, "trainer.grow"),
-                          iterations = r->given(r, "trainer.iterations");
+    const tally_substring grow = recipe_given(r, "trainer.grow"),
+                          iterations = recipe_given(r, "trainer.iterations");
 
     return (grow.at && !tally_substring_is(grow, "none")) ||
            (iterations.at && memchr(iterations.at, 'x', iterations.length));
@@ -47,34 +47,37 @@ static bool has_growth_stages(const recipe *r)
 bool admm_is_hand_tuned(const recipe *r, bool accepts_near)
 {
     for (const struct key *key = keys; key < keys + sizeof keys / sizeof *keys; key++) {
-        if (!key->is_coupled || !r->given(r, key->name).at) continue;
-        const double ratio = r->get(r, key->name) / strtod(value_of(r, key), NULL);
+        if (!key->is_coupled || !recipe_given(r, key->name).at) continue;
+        const double ratio =
+            recipe_number(r, key->name) / strtod(value_of(r, key), NULL);
 
         if (!accepts_near || ratio < 0.5 || ratio > 2) return true;
     }
-    return r->given(r, "trainer.deviation").at ||
-           (r->has(r, "fixed_grid") && !accepts_near) ||
-           (has_growth_stages(r) && !r->has(r, "graph_nodes"));
+    return recipe_given(r, "trainer.deviation").at ||
+           (r->has[CAP_fixed_grid] && !accepts_near) ||
+           (has_growth_stages(r) && !r->has[CAP_graph_nodes]);
 }
 
 void admm_choose_keys(recipe *r)
 {
     for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
         if (value_of(r, &keys[i]))
-            r->choose(r, keys[i].name, value_of(r, &keys[i]), "the recipe of pdADMM");
+            recipe_choose(r, keys[i].name, value_of(r, &keys[i]),
+                          "the recipe of pdADMM");
 }
 
 /* p moves only by whole levels, so the grid should end where the activations do.  Their size follows the
  * random start of layer 1, which is nearly zero on graphs. */
 void admm_choose_grid(recipe *r)
 {
-    if (!r->has(r, "fixed_grid") || !r->is_open(r, "trainer.low")) return;
-    recipe_set(
-        r, "trainer.high",
-        r->has(r, "graph_nodes")
-            ? 0.5
-            : fmax(2 * r->get(r, "trainer.first") * r->get(r, "trainer.input_norm"), 1),
-        "the grid covers the activations");
+    if (!r->has[CAP_fixed_grid] || !recipe_is_open(r, "trainer.low")) return;
+    recipe_set(r, "trainer.high",
+               r->has[CAP_graph_nodes]
+                   ? 0.5
+                   : fmax(2 * recipe_number(r, "trainer.first") *
+                              recipe_number(r, "trainer.input_norm"),
+                          1),
+               "the grid covers the activations");
 }
 
 /* More features overfit sooner.  This decides the case of CiteSeer in bench/admm-graphs. */
@@ -85,7 +88,8 @@ void admm_adapt_to_graph(recipe *r, double features)
     if (features <= MANY_FEATURES) return;
     recipe_set(
         r, "trainer.input_norm",
-        fmax(r->get(r, "trainer.input_norm") * sqrt(MANY_FEATURES / features), 1),
+        fmax(recipe_number(r, "trainer.input_norm") * sqrt(MANY_FEATURES / features),
+             1),
         "a higher penalty for many features");
 }
 
@@ -96,12 +100,13 @@ void admm_adapt_to_table(recipe *r, double features, double penalty)
     const bool needs_low_penalty = penalty < RECIPE_LOW_PENALTY;
 
     if (!needs_low_penalty && (features < 32 || penalty < 0.1)) return;
-    recipe_set(r, "trainer.first", r->get(r, "trainer.first") / 2,
+    recipe_set(r, "trainer.first", recipe_number(r, "trainer.first") / 2,
                "a smaller random start for this table");
     if (needs_low_penalty)
         recipe_set(r, "trainer.input_norm", fmin(2 / sqrt(penalty), 100),
                    "a ridge regression needs a low penalty");
-    else if (penalty >= 2 || r->has(r, "data.target"))
-        recipe_set(r, "trainer.input_norm", r->get(r, "trainer.input_norm") * 0.4,
+    else if (penalty >= 2 || recipe_uses(r, "data.target"))
+        recipe_set(r, "trainer.input_norm",
+                   recipe_number(r, "trainer.input_norm") * 0.4,
                    "a ridge regression tolerates a high penalty");
 }

@@ -1,4 +1,4 @@
-/* layout.c — chooses how pdADMM's ranks divide layers and samples, and whether they quantize.
+/* admm_layout.c — chooses how pdADMM's ranks divide layers and samples, and whether they quantize.
  *
  * A boundary between layers costs bytes per sample, and divided samples cost bytes per weight.  The
  * cost model compares the layouts that divide the layers.  The choice changes the rounding, so it assumes
@@ -83,8 +83,8 @@ static uint64_t fastest_groups(const admm_layout_job *job, admm_options o,
 
 static void choose_quantization(recipe *r, const char *reason)
 {
-    if (!r->is_open(r, "trainer.quantize")) return;
-    r->choose(r, "trainer.quantize", "change", reason);
+    if (!recipe_is_open(r, "trainer.quantize")) return;
+    recipe_choose(r, "trainer.quantize", "change", reason);
     recipe_set_count(r, "trainer.bits", ADMM_DEFAULT_BITS, "%s", reason);
 }
 
@@ -101,20 +101,37 @@ void admm_choose_layout(recipe *r, const admm_layout_job *job)
     const size_t layers = read_sizes(job, shapes);
 
     if (layers == 0) return;
-    if (r->is_open(r, "trainer.bits")) o.bits = ADMM_DEFAULT_BITS;
+    if (recipe_is_open(r, "trainer.bits")) o.bits = ADMM_DEFAULT_BITS;
     if ((size_t)job->ranks <= layers && (job->hosts <= 1 || job->is_reproducible)) {
         if (job->is_reproducible && can_quantize(&o))
             choose_quantization(r, "for the same result on one host and on several");
         return;
     }
-    if (r->is_open(r, "trainer.groups") && !r->has(r, "balance") &&
-        !r->has(r, "pipeline_shares"))
+    if (recipe_is_open(r, "trainer.groups") && !recipe_uses(r, "balance") &&
+        !recipe_uses(r, "pipeline_shares"))
         o.groups = fastest_groups(job, o, shapes, layers);
     if (o.groups)
         recipe_set_count(r, "trainer.groups", (double)o.groups,
                          "fewer, larger groups are predicted to be faster");
     if (quantizes(job, &o, layers))
         choose_quantization(r, "the layers are on several hosts");
+}
+
+/* Each virtual rank counts as a host, so that their placement changes no bit. */
+admm_layout_job plan_admm_job(const recipe *r)
+{
+    const plan_facts *f = r->facts;
+
+    return (admm_layout_job){
+        .keys = plan_choice(r, "trainer")->keys,
+        .model = r->settings->resolved->model,
+        .samples = (size_t)fmax(f->rows - f->held_out, 0),
+        .features = (size_t)f->features,
+        .classes = (size_t)f->classes,
+        .ranks = f->ranks,
+        .hosts = r->settings->resolved->ranks ? f->ranks : f->hosts,
+        .is_reproducible = r->settings->resolved->reproducible,
+    };
 }
 
 /* ---- alternatives ---- */

@@ -1,4 +1,4 @@
-/* layout.h — the parts of pdADMM's recipe that depend on the sizes of the job. */
+/* admm_layout.h — the parts of pdADMM's recipe that depend on the sizes of the job. */
 
 #ifndef TALLY_PLAN_CORRECTIONS_ADMM_LAYOUT_H
 #define TALLY_PLAN_CORRECTIONS_ADMM_LAYOUT_H
@@ -16,6 +16,9 @@ typedef struct admm_layout_job {
     bool is_reproducible; /* the default of an elastic run */
 } admm_layout_job;
 
+/* For a recipe with facts, whose trainer is pdADMM. */
+admm_layout_job plan_admm_job(const recipe *r);
+
 /* Chooses trainer.groups, trainer.quantize and trainer.bits.  Local. */
 void admm_choose_layout(recipe *r, const admm_layout_job *job);
 
@@ -27,7 +30,7 @@ typedef struct admm_alternatives {
 
 admm_alternatives admm_find_alternatives(const admm_layout_job *job);
 
-/* recipe.c: raises the penalty of a very wide first layer.  Local. */
+/* admm.c: raises the penalty of a very wide first layer.  Local. */
 void admm_adapt_to_graph(recipe *r, double features);
 
 #endif

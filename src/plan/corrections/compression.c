@@ -1,4 +1,4 @@
-/* compression_recipe.c — how compressed gradients correct the recipe of all-reduce.
+/* compression.c — how compressed gradients correct the recipe of all-reduce.
  *
  * The rules follow a compressor's error (run/config/traits.c), so a lossless setting has none, and a
  * new compressor needs no rule of its own.  bench/recipes measures the result. */
@@ -8,44 +8,41 @@
 /* Each weight is sent about once in 1 / k steps. */
 static bool is_sparse(const recipe *r)
 {
-    const double density = r->get(r, "codec.k");
+    const double density = recipe_number(r, "codec.k");
 
-    return (r->has(r, "largest_values") || r->has(r, "summable_messages")) &&
+    return (r->has[CAP_largest_values] || r->has[CAP_summable_messages]) &&
            density > 0 && density <= SPARSE_DENSITY;
 }
 
 batch_correction compression_correct_batch(const recipe *r)
 {
-    if (r->derives_on_resume && r->has(r, "codec") && !r->has(r, "low_distortion"))
-        return (batch_correction){0};
     if (!is_sparse(r)) return (batch_correction){1};
     return (batch_correction){SPARSE_BATCH_SHARE,
                               "sparse messages need more steps to send each weight",
-                              SPARSE_SENDS / r->get(r, "codec.k")};
+                              SPARSE_SENDS / recipe_number(r, "codec.k")};
 }
 
 void compression_choose_block(recipe *r)
 {
-    if (!r->derives_on_resume && r->has(r, "scaled_signs"))
+    if (r->has[CAP_scaled_signs])
         recipe_set_count(
-            r, "codec.block", SIGNS_PER_SCALE * (r->has(r, "two_scales") ? 2 : 1),
+            r, "codec.block", SIGNS_PER_SCALE * (r->has[CAP_two_scales] ? 2 : 1),
             "short blocks separate the scales of rare and frequent tokens or classes");
 }
 
 /* The vote and Signum have their own rules in recipe.c. */
 void compression_correct_optimizer(recipe *r)
 {
-    if (r->derives_on_resume || r->has(r, "signs_only") || r->has(r, "sign_updates"))
-        return;
-    if (r->has(r, "momentum_correction"))
+    if (r->has[CAP_signs_only] || r->has[CAP_sign_updates]) return;
+    if (r->has[CAP_momentum_correction])
         recipe_set_momentum(r, 0, "DGC applies the momentum before the compression");
-    else if (r->has(r, "biased_messages") && !r->has(r, "no_feedback"))
+    else if (r->has[CAP_biased_messages] && !r->has[CAP_no_feedback])
         recipe_set_momentum(r, FEEDBACK_MOMENTUM, "error feedback acts as momentum");
-    if (r->has(r, "fixed_magnitude") && r->workers < UNSATURATED_WORKERS)
+    if (r->has[CAP_fixed_magnitude] && r->workers < UNSATURATED_WORKERS)
         recipe_scale_rate(r, r->workers / UNSATURATED_WORKERS,
                           "gradients above the compressor's threshold");
     if (r->learns_attention &&
-        (r->has(r, "coarse_messages") || r->has(r, "own_compression")))
+        (r->has[CAP_coarse_messages] || r->has[CAP_own_compression]))
         recipe_scale_layers(r, COMPRESSED_HIDDEN_SHARE, EMBEDDING_SHARE,
                             "attention with compressed gradients");
 }

@@ -1,4 +1,4 @@
-/* recipe.c — how local steps and gossip correct the recipe of all-reduce. */
+/* local.c — how local steps and gossip correct the recipe of all-reduce. */
 
 #include "plan/recipe/recipe.h"
 
@@ -6,8 +6,7 @@
 
 batch_correction local_correct_batch(const recipe *r)
 {
-    if (r->derives_on_resume) return (batch_correction){0};
-    if (!r->has(r, "averaged_rounds")) return (batch_correction){1};
+    if (!r->has[CAP_averaged_rounds]) return (batch_correction){1};
     return (batch_correction){1, "a short run needs enough rounds of local steps",
                               MIN_LOCAL_STEPS};
 }
@@ -19,38 +18,36 @@ void local_correct_optimizer(recipe *r)
 {
     const double shortening = sqrt(fmin(r->workers, MAX_AVERAGED_WORKERS));
     const bool averages_each_step =
-        !r->has(r, "averaged_rounds") && !r->has(r, "federated_rounds");
+        !r->has[CAP_averaged_rounds] && !r->has[CAP_federated_rounds];
 
-    if (r->derives_on_resume || r->workers < 2 || r->has(r, "sign_updates") ||
-        r->has(r, "orthogonal_updates"))
+    if (r->workers < 2 || r->has[CAP_sign_updates] || r->has[CAP_orthogonal_updates])
         return;
-    if (r->get(r, "rule.beta2") <= SHORT_BETA2 &&
+    if (recipe_number(r, "rule.beta2") <= SHORT_BETA2 &&
         (!r->learns_attention || (averages_each_step && r->steps < AMPLE_STEPS)))
-        r->choose(
+        recipe_choose(
             r, "rule.beta2", "0.999",
             "a long second moment, since a worker's batches lack rare classes or tokens");
     if (r->learns_attention)
         recipe_scale_layers(r, averages_each_step ? 1 : ROUND_HIDDEN_SHARE, shortening,
                             "attention with local steps");
-    else if (averages_each_step && !r->has(r, "coarse_messages") &&
-             !r->has(r, "pretrained_weights"))
+    else if (averages_each_step && !r->has[CAP_coarse_messages] &&
+             !r->has[CAP_pretrained_weights])
         recipe_scale_rate(r, sqrt(shortening), "the mean of the workers' steps");
 }
 
 /* Such a last round takes the plain mean of the ranks' updates. */
 static bool can_end_rounds(const recipe *r)
 {
-    return !r->has(r, "aggregate") && !r->has(r, "signs_only") &&
-           !r->has(r, "outer_proposal") &&
-           !(r->derives_on_resume &&
-             (r->has(r, "false_gradients") || r->has(r, "corrupt_messages")));
+    return !recipe_uses(r, "aggregate") && !r->has[CAP_signs_only] &&
+           !r->has[CAP_outer_proposal];
 }
 
 void rounds_choose_last(recipe *r)
 {
     if (can_end_rounds(r))
-        r->choose(r, "mix.last", r->get(r, "mix.fragments") > 0 ? "flush" : "average",
-                  "the last round loses no work");
+        recipe_choose(r, "mix.last",
+                      recipe_number(r, "mix.fragments") > 0 ? "flush" : "average",
+                      "the last round loses no work");
 }
 
 /* Outer momentum needs many rounds to correct its overshoot, and error feedback to send what it
@@ -61,26 +58,22 @@ void rounds_adapt(recipe *r, double preset)
     const double steps = r->steps;
     const double every = fmax(floor(steps / NEEDED_ROUNDS), MIN_ROUND_STEPS);
 
-    if (every < r->get(r, "mix.every"))
+    if (every < recipe_number(r, "mix.every"))
         recipe_set_count(r, "mix.every", every, "shorter rounds for %.0f steps", steps);
-    const double rounds = ceil(steps / r->get(r, "mix.every"));
+    const double rounds = ceil(steps / recipe_number(r, "mix.every"));
     const double momentum = fmax(1 - OUTER_ROUNDS / rounds, MIN_OUTER_MOMENTUM),
                  density = fmin(SENDS_PER_WEIGHT / rounds, MAX_ROUND_DENSITY);
 
-    if (momentum < r->get(r, "outer.beta"))
+    if (momentum < recipe_number(r, "outer.beta"))
         recipe_set(r, "outer.beta", momentum, "less momentum for %.0f rounds", rounds);
-    if (fabs(r->get(r, "mix.every") - fmin(every, preset)) > 0) return;
-    if (r->derives_on_resume && !r->has(r, "pretrained_weights") &&
-        !r->has(r, "groups"))
-        recipe_scale_rate(r, fmin(sqrt(r->batch / RECIPE_SMALL_BATCH), 1),
-                          "small local batches");
-    if (density > r->get(r, "codec.k"))
+    if (fabs(recipe_number(r, "mix.every") - fmin(every, preset)) > 0) return;
+    if (density > recipe_number(r, "codec.k"))
         recipe_set(r, "codec.k", density, "a higher density for %.0f rounds", rounds);
     if (rounds >= NEEDED_ROUNDS ||
-        !(r->is_open(r, "mix.residual") || r->get(r, "mix.residual") >= 1))
+        !(recipe_is_open(r, "mix.residual") || recipe_number(r, "mix.residual") >= 1))
         return;
     recipe_set(r, "mix.residual", 1, "unsent updates stay for %.0f rounds", rounds);
-    if (r->get(r, "exchange.decay") > 0)
+    if (recipe_number(r, "exchange.decay") > 0)
         recipe_set(r, "exchange.decay", 1, "unsent updates stay for %.0f rounds",
                    rounds);
 }

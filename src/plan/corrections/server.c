@@ -1,4 +1,4 @@
-/* recipe.c — the recipe's rules for the parameter server. */
+/* server.c — the recipe's rules for the parameter server. */
 
 #include "kernels/vector/elementary.h"
 #include "plan/recipe/recipe.h"
@@ -9,18 +9,18 @@
 /* Sparse or coarse messages delay a part of each gradient by more than replies can predict. */
 void server_choose_consistency(recipe *r)
 {
-    if (r->has(r, "update_per_push") && !r->has(r, "coarse_messages"))
-        r->choose(r, "consistency", "lookahead", "replies predict the weights");
+    if (r->has[CAP_update_per_push] && !r->has[CAP_coarse_messages])
+        recipe_choose(r, "consistency", "lookahead", "replies predict the weights");
 }
 
 /* A server that buffers pushes, or predicts the weights, makes about the progress of a synchronous
  * step with the same samples. */
 batch_correction server_correct_batch(const recipe *r)
 {
-    if (r->has(r, "update_per_push") || r->has(r, "worker_steps") ||
-        r->has(r, "shared_weights"))
+    if (r->has[CAP_update_per_push] || r->has[CAP_worker_steps] ||
+        r->has[CAP_shared_weights])
         return (batch_correction){0, "each update has the batch of one worker"};
-    if (r->has(r, "coarse_messages"))
+    if (r->has[CAP_coarse_messages])
         return (batch_correction){0, "stale and coarse gradients need many updates"};
     return (batch_correction){1};
 }
@@ -30,7 +30,7 @@ batch_correction server_correct_batch(const recipe *r)
  * stays far from that point, and is more stable with it. */
 static void shorten_second_moment(recipe *r)
 {
-    if (r->has(r, "tokens") && !r->has(r, "sign_updates"))
+    if (r->has[CAP_tokens] && !r->has[CAP_sign_updates])
         recipe_set(r, "rule.beta2", SHORT_BETA2,
                    "a short second moment for local steps");
 }
@@ -40,10 +40,10 @@ static void shorten_second_moment(recipe *r)
  * only follows the smaller batch of an update. */
 static void adapt_to_staleness(recipe *r)
 {
-    const double pushes = r->workers * fmax(r->get(r, "trainer.in_flight"), 1);
+    const double pushes = r->workers * fmax(recipe_number(r, "trainer.in_flight"), 1);
 
     if (pushes < 2) return;
-    recipe_scale_rate(r, 1 / (r->has(r, "pretrained_weights") ? sqrt(pushes) : pushes),
+    recipe_scale_rate(r, 1 / (r->has[CAP_pretrained_weights] ? sqrt(pushes) : pushes),
                       "stale gradients");
     recipe_set_momentum(r, 0, "no momentum, since gradients are stale");
 }
@@ -54,18 +54,19 @@ static void adapt_to_staleness(recipe *r)
  * second moment reduces the steps as soon as the gradients oscillate. */
 static void adapt_to_lookahead(recipe *r)
 {
-    const double batches = r->workers * fmax(r->get(r, "trainer.in_flight"), 1);
+    const double batches = r->workers * fmax(recipe_number(r, "trainer.in_flight"), 1);
     const double updates =
-        batches / (double)tally_lookahead_pushes(
-                      (uint64_t)r->get(r, "consistency.pushes"), (uint64_t)batches);
+        batches /
+        (double)tally_lookahead_pushes((uint64_t)recipe_number(r, "consistency.pushes"),
+                                       (uint64_t)batches);
 
     if (updates <= 1) return;
     recipe_scale_rate(r,
-                      tally_math_pow(updates, r->has(r, "pretrained_weights")
+                      tally_math_pow(updates, r->has[CAP_pretrained_weights]
                                                   ? -0.5
                                                   : -LOOKAHEAD_EXPONENT),
                       "several stale updates per step");
-    if (r->has(r, "sign_updates")) { /* The workers have Signum's momentum. */
+    if (r->has[CAP_sign_updates]) { /* The workers have Signum's momentum. */
         recipe_set(r, "consistency.lead", 0, "a sign predicts the next steps poorly");
         return;
     }
@@ -86,12 +87,12 @@ static void adapt_to_delayed_rounds(recipe *r)
  * the steps by 1 / (1 - momentum), and needs enough rounds to correct its overshoot. */
 static void adapt_to_predicted_rounds(recipe *r)
 {
-    const double rounds = r->steps / r->get(r, "consistency.every");
+    const double rounds = r->steps / recipe_number(r, "consistency.every");
 
     recipe_set(r, "consistency.momentum",
                recipe_clamp(1 - PREDICTED_ROUNDS / rounds, 0, PREDICTED_MAX_MOMENTUM),
                "for %.0f rounds", rounds);
-    recipe_scale_rate(r, 1 - r->get(r, "consistency.momentum"),
+    recipe_scale_rate(r, 1 - recipe_number(r, "consistency.momentum"),
                       "the server's momentum");
     recipe_set_momentum(r, 0, "the server has the momentum");
     shorten_second_moment(r);
@@ -103,19 +104,19 @@ static void adapt_to_predicted_rounds(recipe *r)
  * one or two steps late. */
 static void adapt_to_consistency(recipe *r)
 {
-    if (r->has(r, "update_per_push") || r->has(r, "shared_weights"))
+    if (r->has[CAP_update_per_push] || r->has[CAP_shared_weights])
         adapt_to_staleness(r);
-    else if (r->has(r, "predicted_weights"))
+    else if (r->has[CAP_predicted_weights])
         adapt_to_lookahead(r);
-    else if (r->has(r, "predicted_rounds"))
+    else if (r->has[CAP_predicted_rounds])
         adapt_to_predicted_rounds(r);
     else if (r->workers < 2)
         return;
-    else if (r->has(r, "asynchronous_rounds"))
+    else if (r->has[CAP_asynchronous_rounds])
         adapt_to_delayed_rounds(r);
-    else if (r->has(r, "buffered_pushes"))
+    else if (r->has[CAP_buffered_pushes])
         recipe_scale_rate(r, BUFFERED_RATE_SHARE, "stale gradients");
-    else if (r->has(r, "sharded_table"))
+    else if (r->has[CAP_sharded_table])
         recipe_set_momentum(r, SHORT_BETA1, "less momentum, since gradients are stale");
 }
 
@@ -125,7 +126,7 @@ void server_correct_optimizer(recipe *r)
     const double synchronous = r->rate;
 
     adapt_to_consistency(r);
-    if (r->learns_attention && !r->derives_on_resume && r->rate < synchronous)
+    if (r->learns_attention && r->rate < synchronous)
         recipe_set_embedding_ratio(
             r, fmin(EMBEDDING_SHARE * synchronous / r->rate, MAX_EMBEDDING_RATIO));
 }

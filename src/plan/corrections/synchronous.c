@@ -1,4 +1,4 @@
-/* recipe.c — the recipe's rules for sign updates, and for the buckets of a synchronous run. */
+/* synchronous.c — the recipe's rules for sign updates, and for the buckets of a synchronous run. */
 
 #include "plan/recipe/recipe.h"
 
@@ -10,21 +10,21 @@ static const double MIN_MESSAGE_KIB = 1, MESSAGE_KIB = 256;
 
 bool synchronous_has_vote_feedback(const recipe *r)
 {
-    return r->has(r, "optional_feedback") && r->get(r, "exchange.feedback") > 0;
+    return r->has[CAP_optional_feedback] && recipe_number(r, "exchange.feedback") > 0;
 }
 
 /* Without annealing the last steps keep their full size, also where the votes cancel.  The rows
  * of a sparse table have no error feedback. */
 bool synchronous_raises_vote_rate(const recipe *r, bool is_transformer)
 {
-    return r->has(r, "annealing") && !is_transformer && !r->has(r, "sparse_table") &&
-           !r->has(r, "pretrained_weights");
+    return r->has[CAP_annealing] && !is_transformer && !r->has[CAP_sparse_table] &&
+           !r->has[CAP_pretrained_weights];
 }
 
 /* The rate of a table does not rise in a short run. */
 static double feedback_share(const recipe *r, bool is_transformer, double width)
 {
-    const double length = r->has(r, "csv_columns") ? 1 : r->steps / NEEDED_STEPS;
+    const double length = r->has[CAP_csv_columns] ? 1 : r->steps / NEEDED_STEPS;
 
     if (!synchronous_raises_vote_rate(r, is_transformer)) return SIGN_SHARE;
     return recipe_clamp(FEEDBACK_SHARE * sqrt(fmin(length, FEEDBACK_MAX_WIDTH / width)),
@@ -35,8 +35,8 @@ void synchronous_adapt_to_signs(recipe *r, double growth, bool is_transformer,
                                 double width)
 {
     const bool has_feedback =
-        synchronous_has_vote_feedback(r) && !r->has(r, "sparse_table");
-    const double plain = r->has(r, "annealing")
+        synchronous_has_vote_feedback(r) && !r->has[CAP_sparse_table];
+    const double plain = r->has[CAP_annealing]
                              ? recipe_clamp(SIGN_SHARE_SCALE / sqrt(r->steps * growth),
                                             SIGN_MIN_SHARE, SIGN_SHARE)
                              : SIGN_SHARE;
@@ -47,8 +47,8 @@ void synchronous_adapt_to_signs(recipe *r, double growth, bool is_transformer,
         recipe_set(r, "rule.embedding_ratio", FEEDBACK_EMBEDDING_RATIO,
                    "few voters see each token");
     recipe_scale_rate(r, factor, "sign updates");
-    if (r->get(r, "rule.decay") > 0)
-        recipe_set(r, "rule.decay", r->get(r, "rule.decay") / factor,
+    if (recipe_number(r, "rule.decay") > 0)
+        recipe_set(r, "rule.decay", recipe_number(r, "rule.decay") / factor,
                    "/ %.2g for sign updates", factor);
 }
 
@@ -58,7 +58,7 @@ void synchronous_adapt_to_row_votes(recipe *r)
 {
     static const double momentum = 0.5, table_ratio = 3;
 
-    if (!synchronous_has_vote_feedback(r) || !r->has(r, "sign_updates")) return;
+    if (!synchronous_has_vote_feedback(r) || !r->has[CAP_sign_updates]) return;
     recipe_set(r, "rule.beta", momentum,
                "the momentum of a row decays only when it is used");
     recipe_set(r, "rule.embedding_ratio", table_ratio,
@@ -67,64 +67,65 @@ void synchronous_adapt_to_row_votes(recipe *r)
 
 static bool sends_gradients(const recipe *r)
 {
-    return r->has(r, "synchronous") && !r->has(r, "mix");
+    return r->has[CAP_synchronous] && !recipe_uses(r, "mix");
 }
 
 static bool averages_halves(const recipe *r)
 {
-    return r->has(r, "half_precision") && !r->has(r, "aggregate");
+    return r->has[CAP_half_precision] && !recipe_uses(r, "aggregate");
 }
 
 /* Smaller buckets than the default are for runs whose result does not depend on them. */
 static bool may_shrink_buckets(const recipe *r)
 {
-    return (averages_halves(r) || r->has(r, "matrix_owners") ||
-            (!r->has(r, "exchange") && !r->has(r, "exchange.*"))) &&
-           !r->has(r, "zero");
+    return (averages_halves(r) || r->has[CAP_matrix_owners] ||
+            (!recipe_uses(r, "exchange") && !recipe_uses(r, "exchange.*"))) &&
+           !recipe_uses(r, "zero");
 }
 
 static bool sends_short_round_slices(const recipe *r)
 {
-    return r->has(r, "mix") && r->has(r, "host_sums") && r->has(r, "codec") &&
-           !r->has(r, "half_precision") && !r->has(r, "low_distortion");
+    return recipe_uses(r, "mix") && r->has[CAP_host_sums] && recipe_uses(r, "codec") &&
+           !r->has[CAP_half_precision] && !r->has[CAP_low_distortion];
 }
 
 bool synchronous_sizes_buckets(const recipe *r)
 {
     if (sends_short_round_slices(r)) return true;
     return sends_gradients(r) &&
-           (may_shrink_buckets(r) || r->has(r, "zero") || r->has(r, "signs_only") ||
-            r->has(r, "encoded_messages")) &&
-           !r->has(r, "pipeline");
+           (may_shrink_buckets(r) || recipe_uses(r, "zero") || r->has[CAP_signs_only] ||
+            r->has[CAP_encoded_messages]) &&
+           !recipe_uses(r, "pipeline");
 }
 
 bool synchronous_averages_halves(const recipe *r)
 {
-    return sends_gradients(r) && averages_halves(r) && !r->has(r, "exchange.form");
+    return sends_gradients(r) && averages_halves(r) && !recipe_uses(r, "exchange.form");
 }
 
 /* About how much smaller than the gradient its messages are. */
 static double compression_ratio(const recipe *r)
 {
-    if (r->has(r, "half_precision")) return 2;
-    if (r->has(r, "low_distortion")) return 4;
-    return r->has(r, "signs_only") || r->has(r, "coarse_messages") ? 32 : 1;
+    if (r->has[CAP_half_precision]) return 2;
+    if (r->has[CAP_low_distortion]) return 4;
+    return r->has[CAP_signs_only] || r->has[CAP_coarse_messages] ? 32 : 1;
 }
 
 /* The messages that a bucket must be cut into.  The all-reduce chooses fewer by itself, matrices
  * go whole to their owners, and the vote can send one message from each host. */
 static double count_messages(const recipe *r)
 {
-    if (r->has(r, "signs_only")) return r->hosts;
-    return r->has(r, "zero") ||
-                   (r->has(r, "encoded_messages") && !r->has(r, "matrix_owners"))
+    if (r->has[CAP_signs_only]) return r->hosts;
+    return recipe_uses(r, "zero") ||
+                   (r->has[CAP_encoded_messages] && !r->has[CAP_matrix_owners])
                ? r->workers
                : 0;
 }
 
 static double min_bucket_kib(const recipe *r)
 {
-    const double usual = r->get(r, "bucket"), messages = count_messages(r);
+    const double usual = (double)r->settings->resolved->bucket,
+                 messages = count_messages(r);
     const double small = fmax(MIN_BUCKET_KIB, MIN_BUCKET_KIB_PER_RANK * messages);
 
     return fmax(may_shrink_buckets(r) ? fmin(small, usual) : usual,
@@ -137,22 +138,24 @@ static double model_bucket_kib(const recipe *r)
 {
     const double kib = r->weights * sizeof(tally_real) / 1024 / MODEL_BUCKETS;
 
-    return r->has(r, "adapter") || r->has(r, "freeze") ? fmin(kib, r->get(r, "bucket"))
-                                                       : kib;
+    return recipe_uses(r, "adapter") || recipe_uses(r, "freeze")
+               ? fmin(kib, (double)r->settings->resolved->bucket)
+               : kib;
 }
 
 /* A compressor works per bucket.  --zero sums a clipped norm per bucket, which matters only to the
  * equal bits of virtual ranks. */
 static bool buckets_change_result(const recipe *r)
 {
-    if (r->has(r, "zero")) return r->has(r, "ranks") || r->has(r, "virtual_ranks");
-    return r->has(r, "codec") && !may_shrink_buckets(r);
+    if (recipe_uses(r, "zero"))
+        return recipe_uses(r, "ranks") || r->has[CAP_virtual_ranks];
+    return recipe_uses(r, "codec") && !may_shrink_buckets(r);
 }
 
 /* One host keeps the default, which fits the cache, unless the result would then depend on the hosts. */
 static void set_bucket(recipe *r)
 {
-    const double usual = r->get(r, "bucket"), min = min_bucket_kib(r),
+    const double usual = (double)r->settings->resolved->bucket, min = min_bucket_kib(r),
                  max = fmax(MESSAGE_KIB * compression_ratio(r) * r->workers, usual);
     const double kib = recipe_clamp(model_bucket_kib(r), min, max);
 
@@ -168,7 +171,8 @@ static void set_bucket(recipe *r)
 /* A round has no backward pass to overlap, and its messages are so short that their headers count. */
 static void set_round_bucket(recipe *r)
 {
-    const double usual = r->get(r, "bucket"), slices = floor(r->workers / r->hosts);
+    const double usual = (double)r->settings->resolved->bucket,
+                 slices = floor(r->workers / r->hosts);
 
     if (r->hosts > 1 && slices > 1 && r->weights * sizeof(tally_real) / 1024 > usual)
         recipe_set_count(r, "bucket", usual * slices,

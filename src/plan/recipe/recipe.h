@@ -1,41 +1,101 @@
-/* recipe.h — how a method of distributed training changes the recipe of all-reduce.
+/* recipe.h — the rules that derive the options which a request leaves open.
  *
- * run/plan derives the recipe of all-reduce for every method that uses gradients.  A method has only its
- * corrections, in a recipe.c beside its cost, and each correction has the reason that a dry run prints.
- * All functions are local. */
+ * The files of this folder derive the recipe of all-reduce for every method that uses gradients.  A method
+ * has only its corrections, in plan/corrections.  Each value has the reason that a dry run prints.  All
+ * functions are local. */
 
 #ifndef TALLY_PLAN_RECIPE_RECIPE_H
 #define TALLY_PLAN_RECIPE_RECIPE_H
 
-#include "tally/run.h"
-
-#include "base/declaration.h"
 #include "plan/recipe/recipe_constants.h"
+#include "run/config/derived.h"
+#include "run/plan/facts.h"
 
 enum { RECIPE_REASON_MAX = 256 };
 
-typedef struct recipe recipe;
+typedef enum recipe_kind {
+    RECIPE_GENERAL,
+    RECIPE_IMAGE_FOLDER, /* with its default model and optimizer */
+    RECIPE_TABLE,
+    RECIPE_HEAD, /* of a published classifier, on cached features */
+    RECIPE_CLASSIFIER,
+    RECIPE_LANGUAGE_MODEL /* a published one */
+} recipe_kind;
 
-/* A name is that of an option, or of a key such as "rule.beta1". */
-struct recipe {
-    bool (*has)(const recipe *r, const char *word); /* of a declaration */
-    /* Returns 0 if the member has no such key. */
-    double (*get)(const recipe *r, const char *name);
-    /* Returns the given value of a key; .at is NULL if there is none. */
-    tally_substring (*given)(const recipe *r, const char *key);
-    bool (*is_open)(const recipe *r, const char *name);
-    /* Has no effect unless the value is open. */
-    void (*choose)(recipe *r, const char *name, const char *value, const char *reason);
-
+typedef struct recipe {
+    settings *settings;
+    /* The facts are NULL while components are chosen, which are resolved afterwards. */
+    const plan_facts *facts;
+    bool has[CAPABILITY_COUNT]; /* what the selected components provide */
+    recipe_kind kind;
     double workers, hosts, weights;
-    bool learns_attention; /* the model is a transformer with random weights */
-    /* The run derives its options again when it resumes, so its rules cannot change. */
-    bool derives_on_resume;
-    bool keeps_batch;    /* of all-reduce, to compare with it */
-    double steps, batch; /* of the run, and of one worker */
-    double rate;         /* as derived so far, even if another is given */
+    bool learns_attention;   /* the model is a transformer with random weights */
+    bool keeps_batch;        /* of all-reduce, to compare with it */
+    bool keeps_steps;        /* the given learning rate is too low for a large batch */
+    double steps, batch;     /* of the run, and of one worker */
+    double rate;             /* as derived so far, even if another is given */
+    double synchronous_rate; /* the derived rate, before the method corrects it */
     char rate_reason[RECIPE_REASON_MAX];
-};
+    tally_status status; /* of the first value that could not be stored */
+} recipe;
+
+/* ---- job.c ---- */
+
+/* The recipe of a resolved run, before any rule. */
+recipe recipe_of(const tally_run *run, const plan_facts *facts);
+
+/* Whether the rules for messages apply. */
+bool plan_chooses_messages(const recipe *r);
+
+/* Whether the --strategy that was asked for provides that capability. */
+bool plan_strategy_has(const settings *s, const char *word);
+
+/* Whether run/auto may choose the hosts, messages and local steps of a parameter server. */
+bool plan_fits_server(const settings *s);
+
+/* The steps of a round in the strategy whose local steps the run takes; 0 if there is none. */
+double plan_preset_round(const recipe *r);
+
+bool plan_is_tabular(const recipe *r);
+bool plan_predicts_tokens(const recipe *r);
+
+/* Whether a published image classifier starts from random weights. */
+bool plan_pretrains_on_images(const recipe *r);
+
+/* The model's default batch size, and the global one of one rank, which a large table raises. */
+double plan_default_batch(const recipe *r);
+double plan_base_batch(const recipe *r);
+
+/* ---- recipe.c: a name is that of an option, or of a key such as "rule.beta1" ---- */
+
+const tally_choice *plan_choice(const recipe *r, const char *option);
+
+/* Whether a setting decides the option itself. */
+bool plan_is_given(const settings *s, const char *option);
+
+/* Whether the run begins, and has the full plan. */
+bool plan_is_new(const settings *s);
+
+/* The same for one option, which a resume that changes the method may derive again. */
+bool plan_is_new_option(const settings *s, const char *option);
+
+/* Whether any of these names, separated by spaces, differs from its default. */
+bool recipe_uses(const recipe *r, const char *names);
+
+/* Returns 0 if the member has no such key, or if it is unset. */
+double recipe_number(const recipe *r, const char *key);
+
+/* Returns the given value of a key; .at is NULL if there is none. */
+tally_substring recipe_given(const recipe *r, const char *key);
+
+bool recipe_is_open(const recipe *r, const char *name);
+
+/* recipe_choose stores only a value that is open. */
+void recipe_store(recipe *r, const char *name, const char *value, const char *reason);
+void recipe_choose(recipe *r, const char *name, const char *value, const char *reason);
+
+/* Rounds to the two digits with which a number is stored. */
+double recipe_round(double value);
 
 /* Chooses a number, rounded to two digits or to a count. */
 void recipe_set(recipe *r, const char *name, double value, const char *reason, ...)
@@ -59,7 +119,39 @@ void recipe_scale_layers(recipe *r, double hidden, double embeddings,
 
 double recipe_clamp(double x, double min, double max);
 
-/* ---- recipe_corrections.c ---- */
+/* ---- the steps of a plan ---- */
+
+/* components.c: plan_resolve, with the answer for a mode that depends on the rate. */
+tally_status plan_choose_components(tally_run *request, bool rate_is_for_sgd);
+
+/* components.c: whether the trainer is pdADMM, with derived keys. */
+bool plan_has_admm_recipe(const recipe *r);
+
+/* precision.c: chooses auto or float, if no precision is given. */
+void plan_choose_precision(recipe *r);
+
+/* order.c: chooses the order of the samples before any number, and resolves the plan again. */
+tally_status plan_choose_order(tally_run *plan, const plan_facts *facts);
+
+/* batch_norm.c: chooses local or shared statistics, once the batch size is known. */
+void plan_choose_batch_norm(recipe *r);
+
+/* batch.c: whether neither --batch-size nor --accumulate was asked for. */
+bool plan_may_divide_batch(const settings *s);
+
+/* batch.c: chooses batch size, accumulation and epochs, and sets the steps and the batch of r-> */
+tally_status plan_choose_batch(recipe *r);
+
+/* scaling.c: whether rate.c has rules for the optimizer. */
+bool plan_derives_rate(const recipe *r);
+
+/* rate.c: sets r->rate, the warm-up, and keys of the optimizer. */
+void plan_choose_rate(recipe *r);
+
+/* length.c: chooses cycles and a validation set for a table. */
+void plan_choose_length(recipe *r);
+
+/* ---- corrections/corrections.c ---- */
 
 /* The global batch size that a method tolerates, as a share of all-reduce's. */
 typedef struct batch_correction {
@@ -73,13 +165,13 @@ batch_correction recipe_correct_batch(const recipe *r);
 /* Corrects all-reduce's learning rate and optimizer, and the keys of a compressor. */
 void recipe_correct(recipe *r);
 
-/* ---- synchronous/compression_recipe.c ---- */
+/* ---- corrections/compression.c ---- */
 
 batch_correction compression_correct_batch(const recipe *r);
 void compression_correct_optimizer(recipe *r);
 void compression_choose_block(recipe *r);
 
-/* ---- synchronous/recipe.c ---- */
+/* ---- corrections/synchronous.c ---- */
 
 bool synchronous_has_vote_feedback(const recipe *r);
 
@@ -94,13 +186,13 @@ bool synchronous_sizes_buckets(const recipe *r);
 bool synchronous_averages_halves(const recipe *r);
 void synchronous_choose_buckets(recipe *r);
 
-/* ---- server/recipe.c ---- */
+/* ---- corrections/server.c ---- */
 
 void server_choose_consistency(recipe *r);
 batch_correction server_correct_batch(const recipe *r);
 void server_correct_optimizer(recipe *r);
 
-/* ---- local/recipe.c: for local steps and gossip ---- */
+/* ---- corrections/local.c: for local steps and gossip ---- */
 
 batch_correction local_correct_batch(const recipe *r);
 void local_correct_optimizer(recipe *r);
@@ -110,7 +202,7 @@ void rounds_choose_last(recipe *r);
 /* preset: the steps of a round in the strategy. */
 void rounds_adapt(recipe *r, double preset);
 
-/* ---- admm/plan/recipe.c: for pdADMM ---- */
+/* ---- corrections/admm.c: for pdADMM ---- */
 
 /* Whether a given key was chosen for the trainer's own defaults of the others.  accepts_near: not
  * if it is within a factor of 2 of the recipe's value, or only selects a fixed grid. */

@@ -1,6 +1,6 @@
 /* recipe_constants.h — the tuned constants of the default recipe, by kind of model and by method.
  *
- * run/plan and the recipe.c of each method hold the rules; pdADMM has its own table in admm/plan/recipe.c.
+ * This folder and plan/corrections hold the rules; pdADMM has its own table in corrections/admm.c.
  * The values were tuned on the test scores of small jobs, among them those of bench/defaults, and few
  * have an ablation of their own.  "Fixed" marks a value that the fixed defaults use too, and that
  * must stay. */

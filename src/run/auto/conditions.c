@@ -10,13 +10,13 @@
 #include "comm/transport/sim/sim.h"
 #include "parallel/attack/attack.h"
 #include "parallel/partition/shards.h"
+#include "plan/recipe/scaling.h"
 #include "run/auto/hosts.h"
 #include "run/auto/options.h"
 #include "run/auto/timing.h"
 #include "run/config/precedence.h"
 #include "run/internals.h"
 #include "run/plan/plan.h"
-#include "run/plan/scaling.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -175,12 +175,12 @@ static bool is_candidate(const auto_conditions *c, const tally_run *exact,
         return false;
     if (auto_has_servers(method)) return suits_server(c, exact, method);
     if (!m->sets_muon && !m->sends_signs) return true;
-    const plan_job j = plan_job_of(exact, c->facts);
+    const recipe r = recipe_of(exact, c->facts);
 
     return auto_derives_recipe(exact) && !tally_config_says(c->request, "rule") &&
            !tally_config_says(c->request, "rate") &&
            (!m->sets_muon ||
-            (scaling_suits_muon(&j) && c->timings.load.matrix_flops > 0));
+            (scaling_suits_muon(&r) && c->timings.load.matrix_flops > 0));
 }
 
 /* The vote is for an optimizer that sends signs anyway. */
@@ -250,14 +250,14 @@ static tally_status assess_batches(auto_conditions *c, const char *flags)
     const tally_status status = plan_compute(c->request, &facts, flags, &one);
 
     if (!status) {
-        const plan_job j = plan_job_of(&one, &facts);
+        const recipe r = recipe_of(&one, &facts);
 
         c->samples = (double)one.options->epochs * (facts.rows - facts.held_out);
-        if (scaling_applies(&j) && !tally_config_says(c->request, "rate")) {
+        if (scaling_applies(&r) && !tally_config_says(c->request, "rate")) {
             const double samples = (double)one.options->epochs * facts.rows;
 
-            c->max_batch = scaling_max_batch(&j, samples);
-            c->critical_batch = scaling_critical_batch(&j, samples);
+            c->max_batch = scaling_max_batch(&r, samples);
+            c->critical_batch = scaling_critical_batch(&r, samples);
         }
     }
     tally_config_close(&one);

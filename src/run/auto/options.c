@@ -3,9 +3,9 @@
 #include "run/auto/options.h"
 
 #include "base/text.h"
+#include "plan/recipe/recipe.h"
 #include "run/config/names.h"
 #include "run/config/validation.h"
-#include "run/plan/job.h"
 
 #include <string.h>
 

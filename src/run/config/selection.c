@@ -175,6 +175,37 @@ bool tally_selection_has(const tally_selection *s, const char *word)
     return tally_selection_find(s, NULL, (tally_substring){word, strlen(word)}) != NULL;
 }
 
+static void mark_provided(const tally_choice *c, bool has[CAPABILITY_COUNT])
+{
+    static const char *const names[] = {
+#define CAPABILITY(name, meaning) #name,
+#define FACT                      CAPABILITY
+#include "base/capabilities.def"
+#undef FACT
+#undef CAPABILITY
+    };
+    const char *text = c->declaration;
+    tally_clause clause;
+    tally_substring word;
+
+    while (tally_clause_next(&text, TALLY_PROVIDES, &clause)) {
+        if (!tally_clause_applies(&clause, c->member, c->keys)) continue;
+        while (tally_substring_next(&clause.words, &word))
+            for (size_t i = 0; i < CAPABILITY_COUNT; i++)
+                has[i] |= *word.at == *names[i] && tally_substring_is(word, names[i]);
+    }
+}
+
+void tally_selection_capabilities(const tally_selection *s, bool has[CAPABILITY_COUNT])
+{
+    memset(has, 0, CAPABILITY_COUNT * sizeof *has);
+    has[CAP_several_ranks] = s->facts.several_ranks;
+    has[CAP_own_objective] = s->facts.own_objective;
+    has[CAP_no_data] = s->facts.no_data;
+    for (const tally_choice *c = s->at; c < s->at + s->count; c++)
+        if (c->read) mark_provided(c, has);
+}
+
 static bool holds(const tally_selection *s, const tally_choice *self,
                   tally_substring condition)
 {

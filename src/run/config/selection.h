@@ -60,6 +60,19 @@ const tally_choice *tally_selection_find(const tally_selection *s,
 /* Whether such a word is true. */
 bool tally_selection_has(const tally_selection *s, const char *word);
 
+typedef enum tally_capability {
+
+#define CAPABILITY(name, meaning) CAP_##name,
+#define FACT                      CAPABILITY
+#include "base/capabilities.def"
+#undef FACT
+#undef CAPABILITY
+    CAPABILITY_COUNT
+} tally_capability;
+
+/* has <- whether each built-in capability is true. */
+void tally_selection_capabilities(const tally_selection *s, bool has[CAPABILITY_COUNT]);
+
 /* Takes the next clause with that verb whose conditions hold off *text, a declaration of
  * `self`; false when there is none. */
 bool tally_selection_next(const tally_selection *s, const tally_choice *self,

@@ -9,8 +9,8 @@
 #include "data/shards.h"
 #include "model/net.h"
 #include "parallel/exchange/exchange.h"
+#include "plan/recipe/recipe.h"
 #include "run/internals.h"
-#include "run/plan/job.h"
 #include "run/rows/exchange.h"
 #include "run/setup/batch_norm.h"
 #include "train/admm/admm.h"
@@ -45,12 +45,12 @@ static bool takes_local_steps(const tally_run *run)
 
 static bool is_too_short_for_compressor(const tally_run *run)
 {
-    const plan_job j = plan_job_of(run, NULL);
-    const double density = j.recipe.get(&j.recipe, "codec.k");
+    const recipe r = recipe_of(run, NULL);
+    const double density = recipe_number(&r, "codec.k");
     /* A table's learning rate is low, and stale gradients lower it further. */
     const bool is_slow = has(run, "csv_columns") && has(run, "update_per_push");
 
-    if (!j.settings->mode.derives) return false;
+    if (!r.settings->mode.derives) return false;
     if (has(run, "high_distortion")) return run->steps < SHORT_RUN_STEPS;
     if (has(run, "mix")) /* CHOCO */
         return !has(run, "averaged_rounds") && run->workers > MAX_LOCAL_WORKERS &&
@@ -63,12 +63,11 @@ static bool is_too_short_for_compressor(const tally_run *run)
 static bool has_coarse_scale(const tally_run *run)
 {
     static const double max_threshold = 0.01, max_block = 1024;
-    const plan_job j = plan_job_of(run, NULL);
+    const recipe r = recipe_of(run, NULL);
 
-    return j.settings->mode.derives && !has(run, "mix") &&
-           (j.recipe.get(&j.recipe, "codec.threshold") > max_threshold ||
-            (has(run, "scaled_signs") &&
-             j.recipe.get(&j.recipe, "codec.block") > max_block));
+    return r.settings->mode.derives && !has(run, "mix") &&
+           (recipe_number(&r, "codec.threshold") > max_threshold ||
+            (has(run, "scaled_signs") && recipe_number(&r, "codec.block") > max_block));
 }
 
 static void check_compressor(const tally_run *run)
@@ -133,13 +132,13 @@ static void check_language_model(const tally_run *run)
 {
     enum { CATCH_UP_STEPS = 750 };
 
-    const plan_job j = plan_job_of(run, NULL);
+    const recipe r = recipe_of(run, NULL);
     const bool has_many_workers = run->workers > MAX_LOCAL_WORKERS;
-    const bool ends_early = plan_predicts_tokens(&j) && !run->options->start &&
+    const bool ends_early = plan_predicts_tokens(&r) && !run->options->start &&
                             !has(run, "orthogonal_updates") &&
                             run->steps < CATCH_UP_STEPS;
 
-    if (!j.settings->mode.derives || !has(run, "tokens") ||
+    if (!r.settings->mode.derives || !has(run, "tokens") ||
         has(run, "pretrained_weights"))
         return;
     if (has(run, "update_per_push") && has(run, "coarse_messages"))

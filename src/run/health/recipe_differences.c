@@ -3,9 +3,9 @@
 #include "run/health/recipe_differences.h"
 
 #include "base/option.h"
+#include "plan/recipe/recipe.h"
 #include "run/config/names.h"
 #include "run/internals.h"
-#include "run/plan/job.h"
 #include "run/plan/plan.h"
 
 #include <jansson.h>

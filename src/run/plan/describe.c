@@ -4,15 +4,15 @@
 
 #include "run/plan/describe.h"
 
+#include "plan/recipe/recipe.h"
 #include "run/auto/options.h"
 #include "run/config/names.h"
-#include "run/plan/job.h"
 #include "run/plan/request.h"
 
 #include <string.h>
 
 /* Whether the plan sets an option of the request s, or asks whether it was given. */
-static bool follows_facts(const settings *s, const plan_job *j, const char *name)
+static bool follows_facts(const settings *s, const recipe *r, const char *name)
 {
     static const char *const by_kind[] = {
         [RECIPE_GENERAL] = "",
@@ -21,17 +21,17 @@ static bool follows_facts(const settings *s, const plan_job *j, const char *name
         [RECIPE_HEAD] = "batch epochs",
         [RECIPE_CLASSIFIER] = "batch epochs",
         [RECIPE_LANGUAGE_MODEL] = ""};
-    const plan_mode *mode = &j->settings->mode;
+    const plan_mode *mode = &r->settings->mode;
     const bool resizes =
         s->resolved->global_batch || (mode->limits_batch && !s->resolved->steps);
 
     if (strcmp(name, "exchange") == 0 &&
-        tally_derived_find(j->settings, "exchange.feedback"))
+        tally_derived_find(r->settings, "exchange.feedback"))
         return mode->derives && tally_settings_strategy(s, name);
     if (tally_config_field_is_of(name, "mix codec outer exchange"))
         return (mode->derives || mode->depends_on_rate) &&
                tally_settings_strategy(s, "mix") && tally_settings_strategy(s, name);
-    return tally_config_field_is_of(name, by_kind[j->kind]) ||
+    return tally_config_field_is_of(name, by_kind[r->kind]) ||
            (mode->derives &&
             tally_config_field_is_of(name, "rule rate schedule warmup batch epochs")) ||
            (tally_selection_has(&s->selection, "proximal_layers") &&
@@ -43,11 +43,11 @@ static bool follows_facts(const settings *s, const plan_job *j, const char *name
            (resizes && strcmp(name, "batch") == 0);
 }
 
-static bool follows_ranks(const plan_job *j, const char *name)
+static bool follows_ranks(const recipe *r, const char *name)
 {
-    if (!plan_chooses_messages(j)) return false;
-    if (strcmp(name, "bucket") == 0) return synchronous_sizes_buckets(&j->recipe);
-    return strcmp(name, "exchange") == 0 && synchronous_averages_halves(&j->recipe);
+    if (!plan_chooses_messages(r)) return false;
+    if (strcmp(name, "bucket") == 0) return synchronous_sizes_buckets(r);
+    return strcmp(name, "exchange") == 0 && synchronous_averages_halves(r);
 }
 
 static bool set_open(const settings *s, const char *name, json_t *options)
@@ -66,8 +66,7 @@ static bool set_open(const settings *s, const char *name, json_t *options)
 static bool leave_open(const tally_run *request, const tally_run *plan, json_t *options)
 {
     const settings *s = request->config;
-    const plan_job planned = plan_job_of(plan, NULL),
-                   requested = plan_job_of(request, NULL);
+    const recipe planned = recipe_of(plan, NULL), requested = recipe_of(request, NULL);
 
     /* An implied warm-up is shortened when the number of steps is known. */
     if (s->resolved->warmup && !s->resolved->steps && !plan_is_given(s, "warmup"))
@@ -137,11 +136,11 @@ static bool leave_levels_open(const tally_run *request, const tally_run *plan,
                               json_t *options)
 {
     const settings *s = request->config;
-    const plan_job planned = plan_job_of(plan, NULL);
+    const recipe planned = recipe_of(plan, NULL);
 
     return !tally_derived_find(plan->config, "exchange.levels") ||
            plan_is_given(s, "exchange") || auto_is_requested(request) ||
-           (plan_has(&planned, "optional_feedback") && !plan_is_given(s, "rule")) ||
+           (planned.has[CAP_optional_feedback] && !plan_is_given(s, "rule")) ||
            set_open(s, "exchange", options);
 }
 

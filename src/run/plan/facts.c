@@ -8,7 +8,7 @@
 #include "data/sequences.h"
 #include "data/tabular/blocks/dense_table.h"
 #include "model/net.h"
-#include "run/plan/sparse.h"
+#include "plan/recipe/sparse.h"
 #include "run/setup/batch_norm.h"
 #include "run/setup/transfer.h"
 #include "train/common/learner/batch_statistics.h"
@@ -32,7 +32,7 @@ static void describe_sample(const tally_net *net, model_facts *model)
 
 static model_facts describe_model(const tally_run *run, const plan_facts *facts)
 {
-    const plan_job job = plan_job_of(run, facts);
+    const recipe job = recipe_of(run, facts);
     char spec[TALLY_SPEC_MOST];
     tally_layout weights = {0}, buffers = {0};
     tally_net net = {.layout = &weights, .kept = &buffers};
@@ -84,11 +84,11 @@ static double count_held_out(const tally_run *run)
 /* The test split begins where the training tokens end. */
 static double count_tokens(const tally_run *run)
 {
-    const plan_job j = plan_job_of(run, NULL);
+    const recipe r = recipe_of(run, NULL);
     const tally_sequences *q = tally_sequences_of(&run->source);
 
     if (q) return (double)q->of[TALLY_TEST].first / (double)run->source.train_count;
-    return plan_predicts_tokens(&j) ? (double)run->source.features : 1;
+    return plan_predicts_tokens(&r) ? (double)run->source.features : 1;
 }
 
 static double count_columns(const tally_source *s)
@@ -106,11 +106,11 @@ static double count_columns(const tally_source *s)
 /* All ranks must see the same rows, on a known scale. */
 static bool uses_ridge(const tally_run *run)
 {
-    const plan_job j = plan_job_of(run, NULL);
+    const recipe r = recipe_of(run, NULL);
 
-    return j.settings->request.has_full_plan && run->options->recipe != RECIPE_FIXED &&
-           !run->like && plan_has(&j, "csv_columns") &&
-           !plan_has(&j, "unscaled_features") && !plan_has(&j, "block_order");
+    return r.settings->request.has_full_plan && run->options->recipe != RECIPE_FIXED &&
+           !run->like && r.has[CAP_csv_columns] && !r.has[CAP_unscaled_features] &&
+           !r.has[CAP_block_order];
 }
 
 plan_facts plan_facts_of(const tally_run *run)

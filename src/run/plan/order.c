@@ -1,20 +1,20 @@
 /* order.c — the order of the samples, if --shards is not given. */
 
-#include "run/plan/job.h"
+#include "plan/recipe/recipe.h"
 
-static bool accepts_blocks(const plan_job *j)
+static bool accepts_blocks(const recipe *r)
 {
-    return plan_choice(j, "shards")->read && !plan_choice(j, "shards")->given &&
-           !plan_has(j, "task") && !plan_has(j, "sampling") &&
-           !plan_has(j, "estimator");
+    return plan_choice(r, "shards")->read && !plan_choice(r, "shards")->given &&
+           !recipe_uses(r, "task") && !recipe_uses(r, "sampling") &&
+           !recipe_uses(r, "estimator");
 }
 
 /* The order decides the validation set, so a run keeps that of the run which it builds on. */
-static const char *why_blocks(const plan_job *j)
+static const char *why_blocks(const recipe *r)
 {
-    const order_facts *f = &j->facts->order;
+    const order_facts *f = &r->facts->order;
 
-    if (!accepts_blocks(j)) return NULL;
+    if (!accepts_blocks(r)) return NULL;
     if (f->is_inherited) return f->had_blocks ? "the order of the earlier run" : NULL;
     return f->bytes > f->max_shuffled_bytes ? "the data is too large for a full shuffle"
                                             : NULL;
@@ -22,8 +22,8 @@ static const char *why_blocks(const plan_job *j)
 
 tally_status plan_choose_order(tally_run *plan, const plan_facts *facts)
 {
-    const plan_job j = plan_job_of(plan, facts);
-    const char *reason = why_blocks(&j);
+    const recipe r = recipe_of(plan, facts);
+    const char *reason = why_blocks(&r);
 
     if (!reason) return TALLY_OK;
     TALLY_TRY(

@@ -6,9 +6,10 @@
 #include "base/text.h"
 #include "comm/two_level.h"
 #include "data/json.h"
+#include "plan/corrections/admm_layout.h"
+#include "plan/recipe/scaling.h"
 #include "run/config/precedence.h"
 #include "run/internals.h"
-#include "run/plan/scaling.h"
 #include "run/setup/batch_norm.h"
 #include "train/common/observer.h"
 
@@ -17,11 +18,10 @@
 
 static void warn_of_dropout(const tally_run *run)
 {
-    const plan_job j = plan_job_of(run, NULL);
-    const recipe *r = &j.recipe;
+    const recipe r = recipe_of(run, NULL);
 
-    if (plan_has(&j, "pair_loss") &&
-        (r->get(r, "adapter.dropout") > 0 || r->get(r, "model.dropout") > 0))
+    if (r.has[CAP_pair_loss] && (recipe_number(&r, "adapter.dropout") > 0 ||
+                                 recipe_number(&r, "model.dropout") > 0))
         run_warn(
             run,
             "the reference model has no dropout, so that of the trained model adds noise to the preference loss");
@@ -29,44 +29,44 @@ static void warn_of_dropout(const tally_run *run)
 
 /* The suggested transformer has GPT-2's proportions, and at most its size: k layers and k heads of 64
  * dimensions have 12 k (64 k)^2 weights. */
-static void warn_of_small_model(const tally_run *run, const plan_job *j)
+static void warn_of_small_model(const tally_run *run, const recipe *r)
 {
     enum { HEAD_WIDTH = 64, MIN_LAYERS = 4, MAX_LAYERS = 12 };
 
-    const double weights = j->facts->model.weights;
+    const double weights = r->facts->model.weights;
     /* Overlapping samples have a stride. */
-    const double stride = j->recipe.get(&j->recipe, "data.stride");
-    const double tokens = j->facts->rows * (stride > 0 ? stride : j->facts->tokens);
+    const double stride = recipe_number(r, "data.stride");
+    const double tokens = r->facts->rows * (stride > 0 ? stride : r->facts->tokens);
     const double layers = recipe_clamp(
         rint(cbrt(tokens / TOKENS_PER_WEIGHT / (12 * HEAD_WIDTH * HEAD_WIDTH))),
         MIN_LAYERS, MAX_LAYERS);
 
-    if (plan_choice(j, "model")->given || !plan_choice(j, "model")->implied_by) return;
-    if (j->facts->model.is_transformer && tokens > 3 * TOKENS_PER_WEIGHT * weights)
+    if (plan_choice(r, "model")->given || !plan_choice(r, "model")->implied_by) return;
+    if (r->facts->model.is_transformer && tokens > 3 * TOKENS_PER_WEIGHT * weights)
         run_warn(
             run,
             "the default model, with %.0f weights, is far too small for %.0f tokens; use "
             "--model transformer:layers=%.0f,heads=%.0f,width=%.0f,block=%d",
             weights, tokens, layers, layers, layers * HEAD_WIDTH,
             2 * layers < MAX_LAYERS ? 256 : 1024);
-    else if (j->facts->model.has_convolutions && j->facts->rows > weights)
+    else if (r->facts->model.has_convolutions && r->facts->rows > weights)
         run_warn(
             run,
             "the default model, with %.0f weights, is far too small for %.0f images; use "
             "--model microsoft/resnet-50, which also reads them at 224 x 224",
-            weights, j->facts->rows);
+            weights, r->facts->rows);
 }
 
 static void warn_of_size(const tally_run *run)
 {
-    const plan_job j = plan_job_of(run, &run_internals_of(run)->facts);
+    const recipe r = recipe_of(run, &run_internals_of(run)->facts);
     const double samples =
         (double)run->steps * (double)run->sampler.batch * run->workers;
 
-    if (!(j.facts->model.weights > 0)) return;
-    warn_of_small_model(run, &j);
-    if (j.settings->mode.why_fixed && !run->options->warmup &&
-        scaling_long_run_weight(&j, samples) > 0)
+    if (!(r.facts->model.weights > 0)) return;
+    warn_of_small_model(run, &r);
+    if (r.settings->mode.why_fixed && !run->options->warmup &&
+        scaling_long_run_weight(&r, samples) > 0)
         run_warn(
             run,
             "this long run has the fixed defaults, without a warm-up or a budget for its epochs; add --recipe derived");
@@ -89,8 +89,8 @@ static void warn_of_kept_seed(const tally_run *run)
 
 static admm_layout_job admm_job_of(const tally_run *run)
 {
-    const plan_job j = plan_job_of(run, &run_internals_of(run)->facts);
-    admm_layout_job job = plan_admm_job(&j);
+    const recipe r = recipe_of(run, &run_internals_of(run)->facts);
+    admm_layout_job job = plan_admm_job(&r);
 
     job.keys = run->trainer_options; /* with the derived ones */
     return job;
@@ -105,10 +105,10 @@ static bool is_pdadmm(const tally_run *run)
 
 static bool could_quantize(const tally_run *run)
 {
-    const plan_job j = plan_job_of(run, NULL);
+    const recipe r = recipe_of(run, NULL);
     const admm_layout_job job = admm_job_of(run);
 
-    return !j.recipe.given(&j.recipe, "trainer.quantize").at &&
+    return !recipe_given(&r, "trainer.quantize").at &&
            admm_find_alternatives(&job).can_quantize;
 }
 

@@ -248,13 +248,13 @@ static json_t *stored_flags(const json_t *description)
 }
 
 /* Whether a flag needs the message of each rank, or equal bits of a run whose layout had one level. */
-static bool needs_one_level(const plan_job *j, const json_t *description)
+static bool needs_one_level(const recipe *r, const json_t *description)
 {
     const double ranks = tally_json_number_at(description, "ranks", 1),
                  on_host = tally_json_number_at(description, "ranks_on_node_0", 1);
 
-    return tally_conflict_find(&j->settings->selection, &(tally_conflict){0}) ||
-           (plan_promises_equal_bits(j) && (on_host == 1 || on_host == ranks));
+    return tally_conflict_find(&r->settings->selection, &(tally_conflict){0}) ||
+           (plan_promises_equal_bits(r) && (on_host == 1 || on_host == ranks));
 }
 
 /* Two levels give way unless a flag has asked for them. */
@@ -262,9 +262,9 @@ static tally_status resolve_levels(tally_run *request, const json_t *description
                                    const json_t *flags)
 {
     TALLY_TRY(plan_resolve(request));
-    const plan_job j = plan_job_of(request, NULL);
+    const recipe r = recipe_of(request, NULL);
 
-    if (!plan_has(&j, "host_sums") || !needs_one_level(&j, description) ||
+    if (!r.has[CAP_host_sums] || !needs_one_level(&r, description) ||
         request_overrides(request, "exchange.levels") ||
         json_object_get(flags, "exchange.levels") ||
         tally_spec_has_key(tally_json_text_at(flags, "exchange"), "levels"))

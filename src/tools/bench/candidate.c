@@ -5,10 +5,10 @@
 
 #include "tools/bench/candidate.h"
 
+#include "plan/corrections/admm_layout.h"
 #include "run/config/config.h"
 #include "run/config/validation.h"
 #include "run/internals.h"
-#include "run/plan/job.h"
 #include "run/plan/plan.h"
 #include "run/plan/request.h"
 #include "tools/bench/compare.h"
@@ -117,14 +117,13 @@ static tally_status set_count(tally_run *run, const char *name, uint64_t count)
 static tally_status quantize_admm(const tally_run *given, const tally_comm *c,
                                   tally_run *run)
 {
-    const plan_job j = plan_job_of(given, NULL);
-    const recipe *r = &j.recipe;
+    const recipe r = recipe_of(given, NULL);
 
-    if (c->nodes > 1 || c->size == 1 || !plan_has_admm_recipe(&j) ||
-        r->given(r, "trainer.quantize").at || plan_has(&j, "trainer.check") ||
-        tally_substring_is(r->given(r, "trainer.groups"), "1"))
+    if (c->nodes > 1 || c->size == 1 || !plan_has_admm_recipe(&r) ||
+        recipe_given(&r, "trainer.quantize").at || recipe_uses(&r, "trainer.check") ||
+        tally_substring_is(recipe_given(&r, "trainer.groups"), "1"))
         return TALLY_OK;
-    if (!r->given(r, "trainer.bits").at)
+    if (!recipe_given(&r, "trainer.bits").at)
         TALLY_TRY(set_count(run, "trainer.bits", ADMM_DEFAULT_BITS));
     return tally_run_set(run, "trainer.quantize", "change");
 }

@@ -2,8 +2,8 @@
  * is read. */
 
 #include "kernels/random/random.h"
+#include "plan/recipe/recipe.h"
 #include "run/config/config.h"
-#include "run/plan/job.h"
 #include "run/plan/plan.h"
 #include "run/plan/request.h"
 #include "support/golden.h"
@@ -96,7 +96,7 @@ static outcome plan_of(const request *r)
     must(plan_compute(&run, &facts, r->method, &plan));
     const tally_config *o = plan.options;
     const double batch =
-        (double)(o->batch * o->accumulate) * plan_job_of(&plan, &facts).recipe.workers;
+        (double)(o->batch * o->accumulate) * recipe_of(&plan, &facts).workers;
     const outcome result = {batch,
                             o->steps ? (double)o->steps
                                      : (double)o->epochs * ceil(facts.rows / batch),

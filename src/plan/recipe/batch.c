@@ -8,10 +8,10 @@
  * plan/recipe/recipe_constants.h has the constants, and bench/defaults measures the result. */
 
 #include "base/text.h"
+#include "plan/recipe/scaling.h"
+#include "plan/recipe/sparse.h"
 #include "run/config/micro_batches.h"
 #include "run/plan/exchange/form.h"
-#include "run/plan/scaling.h"
-#include "run/plan/sparse.h"
 #include "run/setup/batch_norm.h"
 
 #include <inttypes.h>
@@ -29,7 +29,7 @@ typedef struct quantity {
 } quantity;
 
 typedef struct sizes {
-    const plan_job *job;
+    const recipe *recipe;
     double rows, workers;
     quantity batch, accumulate, epochs;
     double given_steps, given_global_batch; /* 0 if the option is not given */
@@ -63,7 +63,7 @@ static double count_steps(const sizes *z)
 {
     if (z->given_steps > 0) return z->given_steps;
     return z->epochs.value *
-           ceil(fmax(z->rows - z->job->facts->held_out, 1) / global_batch(z));
+           ceil(fmax(z->rows - z->recipe->facts->held_out, 1) / global_batch(z));
 }
 
 /* ---- one rank ---- */
@@ -72,27 +72,27 @@ static double count_steps(const sizes *z)
  * 0.9^steps of their initial values. */
 static void set_epochs(sizes *z, double batch)
 {
-    const plan_job *j = z->job;
-    const bool tunes = j->kind == RECIPE_CLASSIFIER;
+    const recipe *r = z->recipe;
+    const bool tunes = r->kind == RECIPE_CLASSIFIER;
     const double min = z->epochs.value,
                  max = tunes ? CLASSIFIER_MAX_EPOCHS : MAX_EPOCHS;
-    const double steps = tunes                            ? CLASSIFIER_STEPS
-                         : plan_has(j, "proximal_layers") ? NEEDED_STEPS
-                                                          : MIN_RUN_STEPS;
+    const double steps = tunes                         ? CLASSIFIER_STEPS
+                         : r->has[CAP_proximal_layers] ? NEEDED_STEPS
+                                                       : MIN_RUN_STEPS;
     const double budgeted =
-        j->settings->mode.derives ? scaling_budget_epochs(j, min) : min;
+        r->settings->mode.derives ? scaling_budget_epochs(r, min) : min;
 
     if (z->given_steps > 0) return;
     if (fabs(budgeted - min) > 0) {
         set(&z->epochs, budgeted, "for the %s budget of this model",
-            plan_has(j, "tokens") ? "token" : "sample");
+            r->has[CAP_tokens] ? "token" : "sample");
         return;
     }
-    if (j->kind == RECIPE_LANGUAGE_MODEL) return;
-    if (sparse_applies(j))
-        set(&z->epochs, sparse_epochs(j, batch, min),
+    if (r->kind == RECIPE_LANGUAGE_MODEL) return;
+    if (sparse_applies(r))
+        set(&z->epochs, sparse_epochs(r, batch, min),
             "few, since rare features overfit");
-    else if (plan_is_tabular(j))
+    else if (plan_is_tabular(r))
         set(&z->epochs,
             fmin(recipe_clamp(TABLE_STEPS * batch / z->rows, TABLE_MIN_EPOCHS, max),
                  ceil(TABLE_MAX_SAMPLES / z->rows)),
@@ -112,7 +112,7 @@ static double count_samples(const sizes *z)
 static bool can_resize_batch(const sizes *z)
 {
     const bool follows_accumulation =
-        z->job->settings->mode.derives_anew && z->accumulate.value > 0;
+        z->recipe->settings->mode.derives_anew && z->accumulate.value > 0;
 
     return z->batch.is_open && (z->accumulate.is_open || follows_accumulation) &&
            !(z->given_global_batch > 0) && !(z->given_steps > 0);
@@ -127,36 +127,36 @@ static double count_batches(const sizes *z)
 /* Where scaling.c does not apply, the batch grows with the ranks while a run keeps AMPLE_STEPS. */
 static void set_batch(sizes *z)
 {
-    const plan_job *j = z->job;
-    const bool shares_base = plan_is_tabular(j) || j->kind == RECIPE_CLASSIFIER;
-    const bool follows_length = j->settings->mode.derives && can_resize_batch(z);
+    const recipe *r = z->recipe;
+    const bool shares_base = plan_is_tabular(r) || r->kind == RECIPE_CLASSIFIER;
+    const bool follows_length = r->settings->mode.derives && can_resize_batch(z);
     double batch =
-        shares_base && !follows_length ? RECIPE_SMALL_BATCH : plan_default_batch(j);
+        shares_base && !follows_length ? RECIPE_SMALL_BATCH : plan_default_batch(r);
 
     if (z->given_global_batch > 0) return;
     while (follows_length && batch > RECIPE_SMALL_BATCH &&
            count_samples(z) < AMPLE_STEPS * batch * count_batches(z))
         batch /= 2;
-    set(&z->batch, fmax(batch, ceil(plan_base_batch(j) / count_batches(z))),
+    set(&z->batch, fmax(batch, ceil(plan_base_batch(r) / count_batches(z))),
         "a global batch size of at least %.0f, and at least %.0f per rank",
-        plan_base_batch(j), batch);
+        plan_base_batch(r), batch);
 }
 
 /* Reduces the batch size so that the run keeps so many steps. */
 static void limit_batch(sizes *z, double steps)
 {
-    const plan_job *j = z->job;
+    const recipe *r = z->recipe;
     const double max =
-        fmax(fmax(SAFE_GROWTH * plan_default_batch(j), plan_base_batch(j)),
+        fmax(fmax(SAFE_GROWTH * plan_default_batch(r), plan_base_batch(r)),
              count_samples(z) / steps);
-    const double useful = floor(max / (MIN_BATCH_SHARE * plan_default_batch(j)));
+    const double useful = floor(max / (MIN_BATCH_SHARE * plan_default_batch(r)));
 
     if (z->given_steps > 0 || global_batch(z) <= max) return;
     if (z->workers > useful) z->warnings.useful_workers = (uint64_t)useful;
     if (can_resize_batch(z))
         set(&z->batch,
             fmax(floor(max / count_batches(z)),
-                 j->facts->model.needs_batches ? RECIPE_SMALL_BATCH : 1),
+                 r->facts->model.needs_batches ? RECIPE_SMALL_BATCH : 1),
             "reduced to a global batch size of about %.0f, which leaves enough steps",
             max);
 }
@@ -165,24 +165,25 @@ static void limit_batch(sizes *z, double steps)
 static void add_epochs(sizes *z)
 {
     const double epochs = z->epochs.value;
-    const double factor =
-        fmin(global_batch(z) / plan_base_batch(z->job), AMPLE_STEPS / count_steps(z));
+    const double factor = fmin(global_batch(z) / plan_base_batch(z->recipe),
+                               AMPLE_STEPS / count_steps(z));
     const double more = floor(fmin(fmin(factor, 2) * epochs, MAX_EPOCHS));
 
-    if (!(z->given_steps > 0) && z->job->kind != RECIPE_LANGUAGE_MODEL && more > epochs)
+    if (!(z->given_steps > 0) && z->recipe->kind != RECIPE_LANGUAGE_MODEL &&
+        more > epochs)
         set(&z->epochs, more, "x %.2g for the larger global batch", more / epochs);
 }
 
 /* ---- large batches ---- */
 
 /* A published model has no memory to spare for a batch above the base size. */
-static double max_local_batch(const plan_job *j)
+static double max_local_batch(const recipe *r)
 {
-    const double useful = fmin(fmin(AMPLE_USES / j->facts->model.uses, MAX_LOCAL_BATCH),
-                               MAX_LOCAL_ACTIVATIONS / j->facts->model.activations);
+    const double useful = fmin(fmin(AMPLE_USES / r->facts->model.uses, MAX_LOCAL_BATCH),
+                               MAX_LOCAL_ACTIVATIONS / r->facts->model.activations);
 
-    return fmax(plan_base_batch(j),
-                plan_has(j, "pretrained") || j->kind == RECIPE_CLASSIFIER ? 0 : useful);
+    return fmax(plan_base_batch(r),
+                r->has[CAP_pretrained] || r->kind == RECIPE_CLASSIFIER ? 0 : useful);
 }
 
 /* Rounds to 1, 2, ... 8, 10, 12, 14, 16, 20, 24, ...: sizes that fill the tiles of the kernels. */
@@ -197,59 +198,53 @@ static double round_batch(double batch)
  * the base batch, and any job stays well below the critical one. */
 static double one_rank_batch(const sizes *z, double critical)
 {
-    const plan_job *j = z->job;
+    const recipe *r = z->recipe;
 
-    if (j->kind != RECIPE_GENERAL || plan_has(j, "tabular") || sparse_applies(j) ||
-        !j->settings->mode.derives_anew)
+    if (r->kind != RECIPE_GENERAL || r->has[CAP_tabular] || sparse_applies(r) ||
+        !r->settings->mode.derives_anew)
         return 0;
     return round_batch(
-        fmin(fmin(ONE_RANK_USES / j->facts->model.uses, max_local_batch(j)),
+        fmin(fmin(ONE_RANK_USES / r->facts->model.uses, max_local_batch(r)),
              fmin(z->rows / ONE_RANK_EPOCH_STEPS, critical / 2)));
 }
 
 /* The batch size per rank at which a voter with error feedback sees each class often enough; else 0. */
 static double min_voter_batch(const sizes *z, double critical)
 {
-    const plan_job *j = z->job;
-    const double voters = plan_count_senders(j);
-    const double each = j->facts->classes / j->facts->tokens / VOTER_STEPS_PER_CLASS;
+    const recipe *r = z->recipe;
+    const double voters = plan_count_senders(r);
+    const double each = r->facts->classes / r->facts->tokens / VOTER_STEPS_PER_CLASS;
 
-    if (!synchronous_has_vote_feedback(&j->recipe) || plan_has(j, "pretrained"))
-        return 0;
+    if (!synchronous_has_vote_feedback(r) || r->has[CAP_pretrained]) return 0;
     return floor(
         fmin(fmin(each * voters, VOTER_MAX_GROWTH * critical) / count_batches(z),
-             max_local_batch(j)));
-}
-
-/* A new transformer loses more by a batch above the critical size than a rank does by a small one. */
-static bool has_strict_limit(const plan_job *j)
-{
-    return j->recipe.learns_attention && !j->recipe.derives_on_resume;
+             max_local_batch(r)));
 }
 
 static void set_large_batch(sizes *z)
 {
-    const plan_job *j = z->job;
+    const recipe *r = z->recipe;
     const double saving = z->epochs.is_open && z->epochs.value > 1
-                              ? scaling_optimizer_factor(j, count_samples(z))
+                              ? scaling_optimizer_factor(r, count_samples(z))
                               : 1;
     const double samples = saving * count_samples(z);
-    const double critical = scaling_critical_batch(j, samples);
-    const double limit = z->epochs.is_open ? scaling_max_batch(j, samples) : critical;
+    const double critical = scaling_critical_batch(r, samples);
+    const double limit = z->epochs.is_open ? scaling_max_batch(r, samples) : critical;
+    /* A new transformer loses more by a batch above the critical size than a rank does by a small one. */
     const double max =
-        has_strict_limit(j) ? limit : fmax(limit, SAFE_GROWTH * plan_default_batch(j));
+        r->learns_attention ? limit : fmax(limit, SAFE_GROWTH * plan_default_batch(r));
     const double batches = count_batches(z),
-                 small = MIN_BATCH_SHARE * plan_default_batch(j);
-    const double min = j->facts->model.needs_batches
+                 small = MIN_BATCH_SHARE * plan_default_batch(r);
+    const double min = r->facts->model.needs_batches
                            ? RECIPE_SMALL_BATCH
                            : fmax(fmin(small / 2, floor(max / batches)), 1);
 
     if (can_resize_batch(z) && batches > 1)
         set(&z->batch,
-            fmax(round_batch(fmin(critical / batches, max_local_batch(j))), min),
+            fmax(round_batch(fmin(critical / batches, max_local_batch(r))), min),
             "a global batch size of up to about %.0f needs no more samples than one rank",
             critical);
-    else if (can_resize_batch(z) && one_rank_batch(z, critical) > plan_base_batch(j))
+    else if (can_resize_batch(z) && one_rank_batch(z, critical) > plan_base_batch(r))
         set(&z->batch, one_rank_batch(z, critical),
             "a smaller batch would spend its time on updating the weights");
     else
@@ -259,10 +254,10 @@ static void set_large_batch(sizes *z)
         set(&z->batch, min_voter_batch(z, critical),
             "raised so that each voter sees the rare classes");
     const double useful =
-        fmax(MAX_USEFUL_GROWTH * critical, SAFE_GROWTH * plan_default_batch(j));
+        fmax(MAX_USEFUL_GROWTH * critical, SAFE_GROWTH * plan_default_batch(r));
 
     if (z->workers * small > useful &&
-        ((z->batch.is_open && !has_strict_limit(j)) || global_batch(z) > useful))
+        ((z->batch.is_open && !r->learns_attention) || global_batch(z) > useful))
         z->warnings.useful_workers = (uint64_t)(useful / small);
 }
 
@@ -270,7 +265,7 @@ static void scale_epochs(sizes *z)
 {
     const double epochs = z->epochs.value;
     const double factor =
-        scaling_sample_factor(z->job, count_samples(z), global_batch(z));
+        scaling_sample_factor(z->recipe, count_samples(z), global_batch(z));
     const double scaled = fmin(rint(factor * epochs - EPOCH_ROUNDING), MAX_EPOCHS);
 
     if (scaled > epochs)
@@ -308,18 +303,18 @@ static tally_status divide_global_batch(sizes *z)
 
 static void set_micro_batches(sizes *z)
 {
-    const plan_job *j = z->job;
+    const recipe *r = z->recipe;
     const uint64_t all = (uint64_t)(z->batch.value * z->accumulate.value);
-    tally_config o = {.pipeline = j->settings->resolved->pipeline,
+    tally_config o = {.pipeline = r->settings->resolved->pipeline,
                       .batch = (uint64_t)z->batch.value,
                       .accumulate = (uint64_t)z->accumulate.value};
 
     if (o.pipeline == 1 || !all ||
-        !(z->accumulate.is_open || tally_micro_batches_are_default(j->settings)))
+        !(z->accumulate.is_open || tally_micro_batches_are_default(r->settings)))
         return;
     if (z->batch.is_open && z->accumulate.is_open) tally_micro_batches_divide(&o);
-    if (j->facts->model.norm_values)
-        o.batch = run_batch_norm_merged_size(&o, j->facts->model.norm_values);
+    if (r->facts->model.norm_values)
+        o.batch = run_batch_norm_merged_size(&o, r->facts->model.norm_values);
     z->batch.value = (double)o.batch;
     z->accumulate.value = (double)all / (double)o.batch;
 }
@@ -339,10 +334,10 @@ bool plan_may_divide_batch(const settings *s)
 static void fit_memory(sizes *z)
 {
     const uint64_t all = (uint64_t)(z->batch.value * z->accumulate.value);
-    uint64_t size = z->job->facts->max_micro_batch;
+    uint64_t size = z->recipe->facts->max_micro_batch;
 
     if (!all || !size || z->batch.value <= (double)size ||
-        !plan_may_divide_batch(z->job->settings))
+        !plan_may_divide_batch(z->recipe->settings))
         return;
     while (all % size != 0)
         size--;
@@ -360,17 +355,17 @@ static double needed_steps(const sizes *z)
 {
     const double samples = count_samples(z);
 
-    if (!z->job->keeps_steps) return NEEDED_STEPS;
-    return fmax(NEEDED_STEPS, scaling_long_run_weight(z->job, samples) * 2 * samples /
-                                  scaling_critical_batch(z->job, samples));
+    if (!z->recipe->keeps_steps) return NEEDED_STEPS;
+    return fmax(NEEDED_STEPS, scaling_long_run_weight(z->recipe, samples) * 2 *
+                                  samples / scaling_critical_batch(z->recipe, samples));
 }
 
 static void derive(sizes *z)
 {
-    set_epochs(z, plan_base_batch(z->job));
-    const char *correction = scaling_batch_reason(z->job, count_samples(z));
+    set_epochs(z, plan_base_batch(z->recipe));
+    const char *correction = scaling_batch_reason(z->recipe, count_samples(z));
 
-    if (scaling_applies(z->job) && !(z->given_steps > 0)) {
+    if (scaling_applies(z->recipe) && !(z->given_steps > 0)) {
         set_large_batch(z);
         scale_epochs(z);
     } else {
@@ -385,25 +380,25 @@ static void derive(sizes *z)
 /* Libraries and hand-tuned commands depend on the fixed defaults staying as they are. */
 static void apply_fixed(sizes *z)
 {
-    const plan_job *j = z->job;
+    const recipe *r = z->recipe;
 
-    if (plan_is_tabular(j) || j->kind == RECIPE_CLASSIFIER) {
+    if (plan_is_tabular(r) || r->kind == RECIPE_CLASSIFIER) {
         if (z->batch.is_open && z->accumulate.is_open) z->accumulate.value = 1;
         set_batch(z);
     }
-    if (j->kind != RECIPE_GENERAL || plan_has(j, "proximal_layers"))
+    if (r->kind != RECIPE_GENERAL || r->has[CAP_proximal_layers])
         set_epochs(z, global_batch(z));
-    if (j->settings->mode.limits_batch) limit_batch(z, MIN_RUN_STEPS);
+    if (r->settings->mode.limits_batch) limit_batch(z, MIN_RUN_STEPS);
 }
 
 static tally_status apply_rules(sizes *z)
 {
-    const plan_job *j = z->job;
+    const recipe *r = z->recipe;
 
-    if (z->given_global_batch > 0 && !j->facts->only_evaluates &&
-        plan_choice(j, "global_batch")->read)
+    if (z->given_global_batch > 0 && !r->facts->only_evaluates &&
+        plan_choice(r, "global_batch")->read)
         TALLY_TRY(divide_global_batch(z));
-    if (z->rows > 0 && j->settings->mode.derives)
+    if (z->rows > 0 && r->settings->mode.derives)
         derive(z);
     else if (z->rows > 0)
         apply_fixed(z);
@@ -412,13 +407,13 @@ static tally_status apply_rules(sizes *z)
 }
 
 /* An open batch is whole until set_micro_batches divides it. */
-static sizes sizes_of(const plan_job *j)
+static sizes sizes_of(const recipe *r)
 {
-    const settings *s = j->settings;
+    const settings *s = r->settings;
     const tally_config *o = s->resolved;
-    sizes z = {.job = j,
-               .rows = j->facts->rows,
-               .workers = j->recipe.workers,
+    sizes z = {.recipe = r,
+               .rows = r->facts->rows,
+               .workers = r->workers,
                .given_steps = (double)o->steps,
                .given_global_batch = (double)o->global_batch};
 
@@ -438,14 +433,15 @@ static sizes sizes_of(const plan_job *j)
  * that repeats these values as a run has printed them therefore takes the sizes of that run. */
 static void keep_if_restated(sizes *z, bool opens_epochs, bool opens_accumulation)
 {
-    sizes other = sizes_of(z->job);
+    sizes other = sizes_of(z->recipe);
 
     if ((opens_epochs && z->epochs.is_open) ||
         (opens_accumulation && z->accumulate.is_open))
         return;
     if (opens_epochs)
-        other.epochs = (quantity){
-            tally_settings_implied_number(z->job->settings, "epochs"), .is_open = true};
+        other.epochs =
+            (quantity){tally_settings_implied_number(z->recipe->settings, "epochs"),
+                       .is_open = true};
     if (opens_accumulation) other.accumulate = (quantity){1, .is_open = true};
     if (apply_rules(&other)) {
         tally_error_clear();
@@ -472,10 +468,10 @@ static tally_status store(settings *s, const char *name, const quantity *q,
                            q->reason[0] ? q->reason : "from the batch of a rank"});
 }
 
-tally_status plan_choose_batch(plan_job *j)
+tally_status plan_choose_batch(recipe *r)
 {
-    settings *s = j->settings;
-    sizes z = sizes_of(j);
+    settings *s = r->settings;
+    sizes z = sizes_of(r);
 
     TALLY_TRY(apply_rules(&z));
     if (s->mode.derives_anew && z.batch.is_open) {
@@ -485,8 +481,8 @@ tally_status plan_choose_batch(plan_job *j)
     }
     fit_memory(&z);
     s->warnings = z.warnings;
-    j->recipe.steps = count_steps(&z);
-    j->recipe.batch = global_batch(&z) / z.workers;
+    r->steps = count_steps(&z);
+    r->batch = global_batch(&z) / z.workers;
     if (z.warnings.wanted_batch)
         TALLY_TRY(store(s, "global_batch", &(quantity){.value = global_batch(&z)}, 0));
     TALLY_TRY(store(s, "batch", &z.batch, s->resolved->batch));

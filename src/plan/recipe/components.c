@@ -6,8 +6,8 @@
 #include "base/option.h"
 #include "base/spec/pairs.h"
 #include "plan/corrections/admm_layout.h"
+#include "plan/recipe/recipe.h"
 #include "run/elastic/supervision.h"
-#include "run/plan/job.h"
 #include "run/rates.h"
 
 #include <stdlib.h>
@@ -29,96 +29,71 @@ static bool keys_suit(const settings *s, const char *option, const char *member)
 
 /* ---- training with an optimizer ---- */
 
-static bool trains_model_on_data(const tally_selection *s)
+static bool trains_model_on_data(const recipe *r)
 {
-    return tally_selection_option(s, "task")->read && !tally_selection_has(s, "task") &&
-           !s->facts.own_objective;
+    return plan_choice(r, "task")->read && !recipe_uses(r, "task") &&
+           !r->has[CAP_own_objective];
 }
 
 /* These options define the update or its learning rate themselves. */
-static bool changes_update(const tally_selection *s)
+static bool changes_update(const recipe *r)
 {
-    static const char *const specific[] = {"estimator",      "prox",
-                                           "batch_schedule", "rate_scaling",
-                                           "trainer.damp",   "trainer.compensate"};
-
-    for (size_t i = 0; i < sizeof specific / sizeof *specific; i++)
-        if (tally_selection_has(s, specific[i])) return true;
-    return false;
+    return recipe_uses(
+        r,
+        "estimator prox batch_schedule rate_scaling trainer.damp trainer.compensate");
 }
 
 /* Whether the fixed defaults adapt to the job, as those of all-reduce do. */
-static bool is_standard_method(const tally_selection *s)
+static bool is_standard_method(const recipe *r)
 {
-    return !changes_update(s) && !tally_selection_has(s, "sgd_defaults") &&
-           !tally_selection_has(s, "momentum_correction");
+    return !changes_update(r) && !r->has[CAP_sgd_defaults] &&
+           !r->has[CAP_momentum_correction];
 }
 
 /* The plain SGD of a parameter server or a compressor stands for the default optimizer without its
  * momentum. */
-static bool is_general_default(const plan_job *j, const tally_choice *optimizer)
+static bool is_general_default(const recipe *r, const tally_choice *optimizer)
 {
     if (optimizer->strategy)
         return tally_provides(optimizer->member, NULL, "plain_sgd");
     return !optimizer->implied_by || optimizer->is_fallback ||
-           optimizer->implied_by == plan_choice(j, "trainer") ||
-           (optimizer->implied_by == plan_choice(j, "codec") &&
-            !j->recipe.derives_on_resume);
+           optimizer->implied_by == plan_choice(r, "trainer") ||
+           optimizer->implied_by == plan_choice(r, "codec");
 }
 
 /* Whether the option has a whole spec, as a run prints and stores it. */
-static bool gives_all_keys(const plan_job *j, const char *option)
+static bool gives_all_keys(const recipe *r, const char *option)
 {
-    const tally_choice *c = plan_choice(j, option);
+    const tally_choice *c = plan_choice(r, option);
 
     for (const tally_option *o = c->member->options; o && o->name; o++)
-        if (o->initial && !tally_settings_key(j->settings, c, o->name).at) return false;
+        if (o->initial && !tally_settings_key(r->settings, c, o->name).at) return false;
     return true;
 }
 
 /* Whether `sync` is given as a key of the model or of a layer.  A whole spec only repeats the default. */
-static bool model_says_sync(const plan_job *j)
+static bool model_says_sync(const recipe *r)
 {
-    const recipe *r = &j->recipe;
-    const tally_substring lines = r->given(r, "model.lines");
+    const tally_substring lines = recipe_given(r, "model.lines");
 
     if (lines.at)
         return tally_clause_value(&(tally_clause){.words = lines}, "sync").at != NULL;
-    return r->given(r, "model.sync").at &&
-           (!j->settings->mode.derives || plan_is_given(j->settings, "model.sync") ||
-            plan_has(j, "model.sync") || !gives_all_keys(j, "model"));
-}
-
-bool plan_compressor_needs_sgd(const plan_job *j)
-{
-    return j->recipe.derives_on_resume && plan_has(j, "synchronous") &&
-           !plan_has(j, "mix") &&
-           tally_implied_default(plan_choice(j, "codec")->member, "rule").at;
-}
-
-/* Every method starts from the recipe of all-reduce, except under the legacy rules. */
-static bool method_has_rules(const plan_job *j)
-{
-    const tally_selection *s = &j->settings->selection;
-
-    if (changes_update(s)) return false;
-    if (!j->recipe.derives_on_resume) return true;
-    return plan_derives_rate(j)
-               ? !plan_has(j, "momentum_correction")
-               : is_standard_method(s) && !plan_compressor_needs_sgd(j);
+    return recipe_given(r, "model.sync").at &&
+           (!r->settings->mode.derives || plan_is_given(r->settings, "model.sync") ||
+            recipe_uses(r, "model.sync") || !gives_all_keys(r, "model"));
 }
 
 /* Why --recipe auto keeps the fixed defaults, or NULL.  has_rules: the optimizer has rules. */
-static const char *why_fixed(const plan_job *j, bool has_rules, bool rate_is_for_sgd)
+static const char *why_fixed(const recipe *r, bool has_rules, bool rate_is_for_sgd)
 {
-    settings *s = j->settings;
+    settings *s = r->settings;
     const bool names_optimizer = plan_is_given(s, "rule"),
                gives_rate = plan_is_given(s, "rate");
 
     if (names_optimizer && gives_rate) return "both --optimizer and --lr are given";
-    if (plan_has(j, "assumes_sgd") && !plan_derives_rate(j))
+    if (r->has[CAP_assumes_sgd] && !plan_derives_rate(r))
         return "this method is designed for plain SGD";
-    if (!method_has_rules(j)) return "the recipe has no rules for this method";
+    if (changes_update(r)) return "the recipe has no rules for this method";
     if (!has_rules) return "the recipe has no rules for this optimizer";
     if (!s->request.has_full_plan && (names_optimizer || gives_rate))
         return "the program sets the optimizer or its learning rate";
@@ -130,66 +105,64 @@ static const char *why_fixed(const plan_job *j, bool has_rules, bool rate_is_for
 
 /* Spreading renumbers the ranks.  A program may rely on their numbers, and so do an elastic job's
  * checkpoints and a Byzantine attack, which must not name a server. */
-static bool spreads_servers(const plan_job *j)
+static bool spreads_servers(const recipe *r)
 {
-    const settings *s = j->settings;
-    const tally_attack_ops *attack = (const void *)plan_choice(j, "attack")->member;
+    const settings *s = r->settings;
+    const tally_attack_ops *attack = (const void *)plan_choice(r, "attack")->member;
 
     return plan_is_new_option(s, "trainer") && !s->request.keeps_tensors &&
-           j->recipe.get(&j->recipe, "trainer.servers") > 1 &&
-           !plan_has(j, "private_files") && (!attack || attack->delay) &&
-           !getenv(TALLY_SUPERVISION);
+           recipe_number(r, "trainer.servers") > 1 && !r->has[CAP_private_files] &&
+           (!attack || attack->delay) && !getenv(TALLY_SUPERVISION);
 }
 
-static void choose_for_optimizer(plan_job *j, bool rate_is_for_sgd)
+static void choose_for_optimizer(recipe *r, bool rate_is_for_sgd)
 {
-    settings *s = j->settings;
+    settings *s = r->settings;
     plan_mode *mode = &s->mode;
-    recipe *r = &j->recipe;
-    const tally_choice *optimizer = plan_choice(j, "rule"),
-                       *model = plan_choice(j, "model"), *rate = plan_choice(j, "rate");
+    const tally_choice *optimizer = plan_choice(r, "rule"),
+                       *model = plan_choice(r, "model"), *rate = plan_choice(r, "rate");
     const bool is_named = plan_is_given(s, "rule");
-    const bool is_general = !is_named && is_general_default(j, optimizer);
+    const bool is_general = !is_named && is_general_default(r, optimizer);
     const bool is_replaceable = is_general && keys_suit(s, "rule", adamw);
-    const bool is_standard = is_standard_method(&s->selection);
-    const bool has_rules = is_general ? is_replaceable : plan_derives_rate(j);
+    const bool is_standard = is_standard_method(r);
+    const bool has_rules = is_general ? is_replaceable : plan_derives_rate(r);
     const bool is_auto = s->resolved->recipe == RECIPE_AUTO;
 
-    if (is_auto) mode->why_fixed = why_fixed(j, has_rules, rate_is_for_sgd);
+    if (is_auto) mode->why_fixed = why_fixed(r, has_rules, rate_is_for_sgd);
     mode->derives = is_auto ? !mode->why_fixed : s->resolved->recipe == RECIPE_DERIVED;
     mode->derives_fully = mode->derives && s->request.has_full_plan;
     mode->derives_anew =
         mode->derives_fully && (!s->request.is_resumed || s->request.changes_method);
     mode->limits_batch = !mode->derives && is_standard;
     mode->limits_rate = !(mode->derives && is_replaceable) && !rate->given &&
-                        !rate->changed && plan_has(j, "momentum_sgd");
+                        !rate->changed && r->has[CAP_momentum_sgd];
     mode->is_table =
-        plan_has(j, "csv_columns") &&
+        r->has[CAP_csv_columns] &&
         (mode->derives || (is_standard && optimizer->strategy && !model->given));
     if (mode->derives && is_replaceable)
-        r->choose(r, "rule", adamw, "its learning rate can be derived");
+        recipe_choose(r, "rule", adamw, "its learning rate can be derived");
     else if (is_replaceable && is_standard &&
              tally_implied_default(model->member, "rule").at)
-        r->choose(r, "rule", NULL, "the model needs it under any strategy");
+        recipe_choose(r, "rule", NULL, "the model needs it under any strategy");
     if (mode->derives || mode->is_table)
-        r->choose(r, "schedule", "cosine", "the last steps are small");
+        recipe_choose(r, "schedule", "cosine", "the last steps are small");
     if (is_standard && (is_named ? has_rules && mode->derives_anew : mode->derives))
         server_choose_consistency(r);
-    if (plan_is_new_option(s, "trainer") && plan_has(j, "server_ranks") &&
-        plan_has(j, "owned_samples") && !plan_has(j, "trainer.servers")) {
-        if (plan_has(j, "private_files"))
-            r->choose(r, "trainer.servers", "all",
-                      "each host trains and evaluates on its own files");
+    if (plan_is_new_option(s, "trainer") && r->has[CAP_server_ranks] &&
+        r->has[CAP_owned_samples] && !recipe_uses(r, "trainer.servers")) {
+        if (r->has[CAP_private_files])
+            recipe_choose(r, "trainer.servers", "all",
+                          "each host trains and evaluates on its own files");
         else
-            r->choose(r, "trainer.computes", "false",
-                      "the server's own shard would count most");
+            recipe_choose(r, "trainer.computes", "false",
+                          "the server's own shard would count most");
     }
-    if (spreads_servers(j))
-        r->choose(r, "trainer.spread", "1", "each server needs a link of its own");
-    if (!model_says_sync(j))
-        r->choose(r, "batch_norm", "auto",
-                  "local statistics if gradients are compressed");
-    if (plan_preset_round(j) > 0) rounds_choose_last(r);
+    if (spreads_servers(r))
+        recipe_choose(r, "trainer.spread", "1", "each server needs a link of its own");
+    if (!model_says_sync(r))
+        recipe_choose(r, "batch_norm", "auto",
+                      "local statistics if gradients are compressed");
+    if (plan_preset_round(r) > 0) rounds_choose_last(r);
 }
 
 /* ---- pdADMM ---- */
@@ -208,9 +181,9 @@ static bool has_trainer_defaults(const settings *s)
 }
 
 /* Why pdADMM keeps the trainer's defaults; NULL if it has its recipe. */
-static const char *why_admm_is_fixed(const plan_job *j)
+static const char *why_admm_is_fixed(const recipe *r)
 {
-    const settings *s = j->settings;
+    const settings *s = r->settings;
 
     if (has_trainer_defaults(s))
         return "--trainer is given instead of --strategy pdadmm";
@@ -218,33 +191,32 @@ static const char *why_admm_is_fixed(const plan_job *j)
     const bool accepts_near =
         s->resolved->recipe == RECIPE_AUTO && s->request.has_full_plan;
 
-    return admm_is_hand_tuned(&j->recipe, accepts_near)
+    return admm_is_hand_tuned(r, accepts_near)
                ? "the keys of --trainer are meant for them"
                : NULL;
 }
 
-/* A resolved spec of any release names its method and its variant, and stays as it is. */
-static bool has_open_admm_keys(const plan_job *j)
+/* A resolved spec names its method and its variant, and stays as it is. */
+static bool has_open_admm_keys(const recipe *r)
 {
-    const recipe *r = &j->recipe;
-
-    return j->settings->resolved->recipe != RECIPE_FIXED &&
-           plan_has(j, "parallel_admm") && !plan_has(j, "trainer.variant") &&
-           !(r->given(r, "trainer.variant").at && r->given(r, "trainer.method").at);
+    return r->settings->resolved->recipe != RECIPE_FIXED && r->has[CAP_parallel_admm] &&
+           !recipe_uses(r, "trainer.variant") &&
+           !(recipe_given(r, "trainer.variant").at &&
+             recipe_given(r, "trainer.method").at);
 }
 
-bool plan_has_admm_recipe(const plan_job *j)
+bool plan_has_admm_recipe(const recipe *r)
 {
-    return has_open_admm_keys(j) && !why_admm_is_fixed(j);
+    return has_open_admm_keys(r) && !why_admm_is_fixed(r);
 }
 
-static void choose_for_admm(plan_job *j)
+static void choose_for_admm(recipe *r)
 {
-    const char *reason = why_admm_is_fixed(j);
+    const char *reason = why_admm_is_fixed(r);
 
-    if (!reason) admm_choose_keys(&j->recipe);
-    if (j->settings->resolved->recipe == RECIPE_AUTO)
-        j->settings->mode.why_fixed = reason;
+    if (!reason) admm_choose_keys(r);
+    if (r->settings->resolved->recipe == RECIPE_AUTO)
+        r->settings->mode.why_fixed = reason;
 }
 
 /* ---- all components ---- */
@@ -276,18 +248,17 @@ tally_status plan_choose_components(tally_run *request, bool rate_is_for_sgd)
 
     s->is_provisional = false;
     TALLY_TRY(status);
-    plan_job j = plan_job_of(request, NULL);
+    recipe r = recipe_of(request, NULL);
 
     if (s->resolved->recipe != RECIPE_FIXED) {
-        if (has_open_admm_keys(&j)) choose_for_admm(&j);
-        if (trains_model_on_data(&s->selection))
-            choose_for_optimizer(&j, rate_is_for_sgd);
+        if (has_open_admm_keys(&r)) choose_for_admm(&r);
+        if (trains_model_on_data(&r)) choose_for_optimizer(&r, rate_is_for_sgd);
     }
     if (s->resolved->threads > 1 && rates_are_modeled(s->resolved))
-        recipe_set_count(&j.recipe, "trainer.flops",
+        recipe_set_count(&r, "trainer.flops",
                          rates_of_threads(s->resolved->threads, 0).products,
                          "the modeled speed of the threads");
-    plan_choose_precision(&j);
-    TALLY_TRY(j.status);
+    plan_choose_precision(&r);
+    TALLY_TRY(r.status);
     return tally_config_resolve(request);
 }

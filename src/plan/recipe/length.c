@@ -5,48 +5,45 @@
  *
  * The plan sets the cycles and their limit, and run/training/cycles.c chooses among them. */
 
-#include "run/plan/table/length.h"
-
 #include "data/holdout.h"
-#include "run/plan/sparse.h"
+#include "plan/recipe/sparse.h"
 
 #include <math.h>
 
-static bool is_length_open(const plan_job *j)
+static bool is_length_open(const recipe *r)
 {
-    const settings *s = j->settings;
-    const recipe *r = &j->recipe;
+    const settings *s = r->settings;
 
-    if (r->given(r, "schedule.restart").at && r->get(r, "schedule.restart") < 1)
+    if (recipe_given(r, "schedule.restart").at &&
+        recipe_number(r, "schedule.restart") < 1)
         return false;
-    return s->mode.derives_anew && j->kind == RECIPE_TABLE &&
-           !j->facts->only_evaluates && !j->facts->model.norm.values &&
+    return s->mode.derives_anew && r->kind == RECIPE_TABLE &&
+           !r->facts->only_evaluates && !r->facts->model.norm.values &&
            !plan_is_given(s, "epochs") && !s->resolved->steps &&
-           !s->resolved->early_stop && plan_has(j, "annealing");
+           !s->resolved->early_stop && r->has[CAP_annealing];
 }
 
 /* Whether a table may overfit in spite of its weight decay. */
-static bool may_overfit(const plan_job *j)
+static bool may_overfit(const recipe *r)
 {
-    return sparse_applies(j) ||
-           j->facts->rows < AMPLE_ROWS_PER_FEATURE * j->facts->features;
+    return sparse_applies(r) ||
+           r->facts->rows < AMPLE_ROWS_PER_FEATURE * r->facts->features;
 }
 
 /* Returns the rows that are held out; negative if there is no validation set. */
-static double hold_out(plan_job *j)
+static double hold_out(recipe *r)
 {
-    const plan_facts *f = j->facts;
+    const plan_facts *f = r->facts;
 
     if (f->held_out > 0 || f->has_validation_files) return f->held_out;
-    if (!may_overfit(j) || f->order.fixes_holdout ||
-        plan_is_given(j->settings, "validate") || f->rows < TALLY_HOLDOUT_ROWS_LEAST)
+    if (!may_overfit(r) || f->order.fixes_holdout ||
+        plan_is_given(r->settings, "validate") || f->rows < TALLY_HOLDOUT_ROWS_LEAST)
         return -1;
-    recipe_set(&j->recipe, "validate",
-               recipe_clamp(VALIDATION_ROWS / f->rows, MIN_VALIDATION_SHARE,
-                            MAX_VALIDATION_SHARE),
-               "to choose the length of the run");
-    return (double)tally_holdout_count(j->recipe.get(&j->recipe, "validate"),
-                                       (uint64_t)f->rows);
+    const double share = recipe_round(recipe_clamp(
+        VALIDATION_ROWS / f->rows, MIN_VALIDATION_SHARE, MAX_VALIDATION_SHARE));
+
+    recipe_set(r, "validate", share, "to choose the length of the run");
+    return (double)tally_holdout_count(share, (uint64_t)f->rows);
 }
 
 /* Overfitting begins later with more rows for each feature. */
@@ -56,24 +53,23 @@ static double short_share(const plan_facts *f)
            CYCLE_DIVISOR;
 }
 
-void plan_choose_length(plan_job *j)
+void plan_choose_length(recipe *r)
 {
-    recipe *r = &j->recipe;
-    const double rows = j->facts->rows;
+    const double rows = r->facts->rows;
 
-    if (!is_length_open(j) || 2 * rows > TABLE_MAX_SAMPLES) return;
-    const double held_out = hold_out(j);
+    if (!is_length_open(r) || 2 * rows > TABLE_MAX_SAMPLES) return;
+    const double held_out = hold_out(r);
 
     if (held_out < 0) return;
-    const double expected = r->get(r, "epochs");
+    const double expected = (double)r->settings->resolved->epochs;
     const double epoch = ceil((rows - held_out) / (r->batch * r->workers));
     const double min = ceil(MIN_RUN_STEPS / epoch);
-    const bool is_sparse = sparse_applies(j);
+    const bool is_sparse = sparse_applies(r);
     const double first =
-        is_sparse ? expected : fmax(min, rint(expected * short_share(j->facts)));
+        is_sparse ? expected : fmax(min, rint(expected * short_share(r->facts)));
     const double later =
         is_sparse
-            ? fmin(fmax(min, ceil(NEEDED_STEPS * plan_base_batch(j) / rows)), first)
+            ? fmin(fmax(min, ceil(NEEDED_STEPS * plan_base_batch(r) / rows)), first)
             : expected;
     const double limit =
         first + later * (is_sparse
@@ -85,8 +81,8 @@ void plan_choose_length(plan_job *j)
     recipe_set_count(r, "warmup", fmin(floor(first * epoch * WARMUP_SHARE), MAX_WARMUP),
                      "%.0f %% of the first cycle, at most %.0f", 100 * WARMUP_SHARE,
                      MAX_WARMUP);
-    const double decay =
-        fmax(first * epoch - r->get(r, "warmup"), floor(first * epoch / 2));
+    const double decay = fmax(first * epoch - (double)r->settings->resolved->warmup,
+                              floor(first * epoch / 2));
 
     recipe_set_count(r, "schedule.restart", decay,
                      "validation chooses among the cycles");
@@ -94,5 +90,5 @@ void plan_choose_length(plan_job *j)
                      later);
     recipe_set_count(r, "epochs", limit,
                      "a limit, within which validation chooses the length");
-    j->settings->mode.has_epoch_limit = true;
+    r->settings->mode.has_epoch_limit = true;
 }

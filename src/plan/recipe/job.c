@@ -1,0 +1,137 @@
+/* job.c — what the rules know about a job. */
+
+#include "base/option.h"
+#include "base/spec/pairs.h"
+#include "plan/recipe/recipe.h"
+#include "train/common/cost.h"
+
+#include <math.h>
+#include <stdlib.h>
+
+bool plan_strategy_has(const settings *s, const char *word)
+{
+    const setting *strategy = tally_settings_winner(s, "strategy");
+
+    return strategy &&
+           tally_spec_provides(&tally_strategy_family, strategy->value, word);
+}
+
+bool plan_fits_server(const settings *s)
+{
+    return plan_strategy_has(s, "fitted_server") && plan_is_new(s);
+}
+
+bool plan_chooses_messages(const recipe *r)
+{
+    return r->settings->mode.derives || r->settings->mode.limits_batch;
+}
+
+static bool has_member_of(const recipe *r, const tally_about *strategy,
+                          const char *option)
+{
+    const char *preset = tally_strategy_value(strategy, option);
+
+    return !preset || tally_spec_member(tally_settings_family(option), preset) ==
+                          plan_choice(r, option)->member;
+}
+
+/* A new run that derives its recipe may also name the components of the strategy one by one. */
+double plan_preset_round(const recipe *r)
+{
+    const settings *s = r->settings;
+    const setting *named = tally_settings_winner(s, "strategy");
+    const tally_about *strategy;
+
+    for (size_t i = 0; (strategy = tally_family_at(&tally_strategy_family, i)); i++) {
+        const char *mix = tally_strategy_value(strategy, "mix");
+        const char *every = mix ? tally_spec_value(NULL, mix, "every").at : NULL;
+
+        if (!every || !has_member_of(r, strategy, "mix")) continue;
+        if ((named &&
+             tally_spec_member(&tally_strategy_family, named->value) == strategy) ||
+            (s->mode.derives_anew && has_member_of(r, strategy, "outer") &&
+             has_member_of(r, strategy, "codec")))
+            return strtod(every, NULL);
+    }
+    return 0;
+}
+
+/* ---- the job ---- */
+
+static recipe_kind kind_of(const recipe *r)
+{
+    if (r->has[CAP_pretrained_classifier])
+        return recipe_uses(r, "model.backbone") && !recipe_uses(r, "augment")
+                   ? RECIPE_HEAD
+                   : RECIPE_CLASSIFIER;
+    if (r->has[CAP_pretrained]) return RECIPE_LANGUAGE_MODEL;
+    if (r->settings->mode.is_table || plan_choice(r, "rule")->is_fallback)
+        return RECIPE_TABLE;
+    return plan_choice(r, "schedule")->is_fallback &&
+                   plan_choice(r, "model")->implied_by
+               ? RECIPE_IMAGE_FOLDER
+               : RECIPE_GENERAL;
+}
+
+/* Whether a server computes too depends on the consistency model, which the plan chooses. */
+static int count_workers(const recipe *r)
+{
+    if (r->has[CAP_sharded_table]) return r->facts->ranks;
+    const int workers =
+        r->has[CAP_server_ranks]
+            ? server_count_workers(plan_choice(r, "trainer")->keys,
+                                   r->settings->resolved->consistency, r->facts->ranks)
+            : 0;
+
+    return workers ? workers : r->facts->workers;
+}
+
+recipe recipe_of(const tally_run *run, const plan_facts *facts)
+{
+    recipe r = {.settings = run->config, .facts = facts, .rate = run->options->rate};
+
+    tally_selection_capabilities(&r.settings->selection, r.has);
+    r.kind = kind_of(&r);
+    if (!facts) return r;
+    r.workers = count_workers(&r);
+    r.hosts = facts->hosts;
+    r.weights = facts->model.weights;
+    r.learns_attention = facts->model.is_transformer && !r.has[CAP_pretrained_weights];
+    return r;
+}
+
+/* ---- the batch size of one rank ---- */
+
+bool plan_is_tabular(const recipe *r)
+{
+    return r->kind == RECIPE_TABLE || r->kind == RECIPE_HEAD;
+}
+
+bool plan_predicts_tokens(const recipe *r)
+{
+    return r->has[CAP_tokens] && !r->has[CAP_labeled_texts];
+}
+
+bool plan_pretrains_on_images(const recipe *r)
+{
+    return r->kind == RECIPE_CLASSIFIER && !r->has[CAP_pretrained_weights] &&
+           !r->has[CAP_tokens] && !r->settings->resolved->start;
+}
+
+double plan_default_batch(const recipe *r)
+{
+    const char *batch =
+        tally_implied_default(plan_choice(r, "model")->member, "batch").at;
+
+    return strtod(batch ? batch : tally_settings_option("batch")->initial, NULL);
+}
+
+double plan_base_batch(const recipe *r)
+{
+    double batch = plan_default_batch(r);
+
+    while (plan_is_tabular(r) && batch < TABLE_MAX_BATCH &&
+           r->facts->rows > batch * TABLE_EPOCH_STEPS)
+        batch *= 2;
+    return batch;
+}

@@ -1,0 +1,22 @@
+/* sparse.h — the model and the recipe for sparse features. */
+
+#ifndef TALLY_PLAN_RECIPE_SPARSE_H
+#define TALLY_PLAN_RECIPE_SPARSE_H
+
+#include "plan/recipe/recipe.h"
+
+/* The spec of the model after sparse_choose_model, in `text` if it changes.  Reads no facts about
+ * the model. */
+const char *sparse_model_spec(const recipe *r, char text[TALLY_SPEC_MOST]);
+
+/* Gives the MLP or the linear model of a new command an embedding bag, and sizes that suit it. */
+void sparse_choose_model(recipe *r);
+
+/* Whether the recipe is derived, for a model with an embedding bag. */
+bool sparse_applies(const recipe *r);
+
+/* The epochs, at most the usual ones, and the learning rate of one rank. */
+double sparse_epochs(const recipe *r, double batch, double usual);
+void sparse_set_rate(recipe *r);
+
+#endif
