@@ -15,7 +15,7 @@ function(tally_split_unoptimized)
   tally_sources(files tools api run plan comm/monitor comm/process_group data/augment data/image/decode
     data/labeled model/arch model/pretrained model/stage model/tuning optim/estimator optim/prox optim/search
     parallel/attack parallel/partition train/other/local train/other/pipeline train/research/probe train/server train/research/task)
-  list(FILTER files EXCLUDE REGEX "^src/run/(config|checkpoint)/") # fuzzed
+  list(FILTER files EXCLUDE REGEX "^src/(plan/(request|method|store)|run/(config|checkpoint))/") # fuzzed
   if(TALLY_SANITIZE MATCHES thread) # its tests spend their time in communication and kernels
     set(files ${sources})
     list(FILTER files EXCLUDE REGEX "^src/(kernels|graph/op|model/layer|optim/optimizer|parallel/codec|comm/collective)/")

@@ -11,8 +11,9 @@
 #include "parallel/exchange/exchange.h"
 #include "parallel/exchange/levels.h"
 #include "parallel/plugin/state.h"
-#include "run/plan/exchange/form.h"
-#include "run/plan/plan.h"
+#include "plan/exchange/form.h"
+#include "plan/plan.h"
+#include "run/config/config.h"
 #include "train/other/local/mix.h"
 
 #include <inttypes.h>
@@ -133,8 +134,8 @@ static void derive_exchange(const tally_run *run, const tally_comm *c,
                              ? tally_safetensors_metadata(&file, "exchange")
                              : NULL;
     const bool is_derived =
-        stored && !tally_config_copy(&copy, run, NULL) && !plan_resolve(&copy) &&
-        !plan_program_exchange(&copy, c->size, c->nodes, 0, stored) &&
+        stored && !tally_config_copy(&copy, run, NULL) && !run_plan_resolve(&copy) &&
+        !plan_program_exchange(copy.config, c->size, c->nodes, 0, stored) &&
         is_same_setting("exchange", stored, copy.options->exchange);
 
     snprintf(spec, TALLY_SPEC_MOST, "%s",

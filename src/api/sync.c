@@ -18,14 +18,15 @@
 #include "parallel/exchange/levels.h"
 #include "parallel/exchange/powersgd.h"
 #include "parallel/plugin/state.h"
+#include "plan/exchange/form.h"
+#include "plan/request/names.h"
 #include "run/accounting.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/manifest.h"
-#include "run/config/names.h"
+#include "run/config/config.h"
 #include "run/health/identity.h"
 #include "run/metrics/metrics.h"
 #include "run/metrics/timeline.h"
-#include "run/plan/exchange/form.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -121,7 +122,7 @@ static tally_status open_local(tally_sync *s)
     /* The program has the optimizer, so the exchange must imply none. */
     TALLY_TRY(tally_run_set(&s->settings, "rule", "sgd"));
     TALLY_TRY(tally_config_resolve(&s->settings));
-    TALLY_TRY(plan_program_exchange(&s->settings, s->comm->size, s->comm->nodes,
+    TALLY_TRY(plan_program_exchange(s->settings.config, s->comm->size, s->comm->nodes,
                                     layout->length, NULL));
     const tally_config *o = s->options = s->settings.options;
 

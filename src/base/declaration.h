@@ -1,7 +1,7 @@
 /* declaration.h — reads what a member declares in tally_about.brings.
  *
  * tally/option.h describes the format.  This file knows one member at a time;
- * run/config/selection.h puts the members of a run together. */
+ * plan/method/selection.h puts the members of a run together. */
 
 #ifndef TALLY_BASE_DECLARATION_H
 #define TALLY_BASE_DECLARATION_H
@@ -24,7 +24,7 @@ typedef enum tally_verb {
     TALLY_READS,
     TALLY_IGNORES,
     TALLY_USES,
-    TALLY_DEFINES /* for a resume; see run/resume/changes.h */
+    TALLY_DEFINES /* for a resume; see plan/resume/changes.h */
 } tally_verb;
 
 /* One line of a declaration: [if CONDITIONS] VERB WORDS [: REASON] */

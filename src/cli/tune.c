@@ -7,9 +7,9 @@
 #include "base/spec/pairs.h"
 #include "base/text.h"
 #include "data/messages/advice.h"
+#include "plan/plan.h"
+#include "plan/request/settings.h"
 #include "run/config/config.h"
-#include "run/config/precedence.h"
-#include "run/plan/plan.h"
 #include "run/plan/request.h"
 #include "tools/console/arguments.h"
 #include "tools/console/command.h"
@@ -130,7 +130,8 @@ static tally_status read_plan(arguments *a)
         if (!plan->search) plan->search = "gaussian";
     }
     TALLY_TRY(check_search(plan->search));
-    TALLY_TRY(a->resume ? plan_resolve(&plan->asked) : request_prepare(&plan->asked));
+    TALLY_TRY(a->resume ? run_plan_resolve(&plan->asked)
+                        : request_prepare(&plan->asked));
     /* A search stores its --comm, so every resume would repeat the fault. */
     if (tally_spec_has_key(plan->asked.options->comm, "fault"))
         return TALLY_FAIL(

@@ -12,13 +12,15 @@
 #include "comm/transport/virtual/pool.h"
 #include "data/loader.h"
 #include "optim/optimizer/rule.h"
+#include "plan/plan.h"
 #include "plan/recipe/recipe.h"
+#include "plan/request/settings.h"
 #include "run/checkpoint/policy.h"
-#include "run/config/precedence.h"
+#include "run/config/config.h"
 #include "run/health/binding.h"
 #include "run/internals.h"
 #include "run/memory/fit.h"
-#include "run/plan/plan.h"
+#include "run/plan/facts.h"
 #include "run/setup/batch_norm.h"
 #include "train/common/learner/host_weights.h"
 #include "train/common/learner/shared_weights.h"
@@ -186,10 +188,11 @@ uint64_t tally_footprint_max_micro_batch(const tally_run *run, const plan_facts 
         !memory_plan_applies(run->options) || !plan_may_divide_batch(run->config) ||
         !tally_footprint_represents_process(run) || !has_large_activations(run, facts))
         return max;
-    if (!plan_compute(run, facts, NULL, &plan) && memory_plan_applies(plan.options)) {
+    if (!run_plan_compute(run, facts, NULL, &plan) &&
+        memory_plan_applies(plan.options)) {
         planned.config = plan.config;
         planned.options = plan.options;
-        planned.workers = (int)recipe_of(&plan, facts).workers;
+        planned.workers = (int)recipe_of(plan.config, facts).workers;
         const memory_job job = job_to_check(&planned, &host);
 
         if (memory_fit_micro_batch(&job, host, limits_of(&planned), &max))

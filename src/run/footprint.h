@@ -3,8 +3,8 @@
 #ifndef TALLY_RUN_FOOTPRINT_H
 #define TALLY_RUN_FOOTPRINT_H
 
+#include "plan/facts.h"
 #include "run/memory/job.h"
-#include "run/plan/facts.h"
 
 /* For a program that never writes run->w and has no members of its own: ranks of one process
  * may have weights in common.  After an option is set, before open. */

@@ -35,7 +35,7 @@ tally_status run_step_cost(cost_job job, step_cost *cost)
     TALLY_TRY(run_bucket_bytes(job.options, &bucket));
     job.buckets = bucket && vector ? tally_divide_up(vector, bucket) : 1;
     job.shares_statistics =
-        !job.local_statistics[run_compresses_gradients(job.options)];
+        !job.local_statistics[plan_compresses_gradients(job.options)];
     TALLY_TRY(train_cost(&job, cost));
     if (t->is_timed_by_rows && !job.sends_rows &&
         !tally_spec_provides(&tally_trainer_family, job.options->trainer,

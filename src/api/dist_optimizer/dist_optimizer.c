@@ -11,12 +11,13 @@
 #include "comm/monitor/watch.h"
 #include "comm/progress_on_demand.h"
 #include "comm/tags.h"
+#include "plan/exchange/form.h"
+#include "plan/plan.h"
+#include "plan/request/names.h"
+#include "plan/request/settings.h"
 #include "run/auto/auto.h"
-#include "run/config/names.h"
-#include "run/config/precedence.h"
+#include "run/config/config.h"
 #include "run/internals.h"
-#include "run/plan/exchange/form.h"
-#include "run/plan/plan.h"
 #include "train/trainer.h"
 
 #include <inttypes.h>
@@ -96,8 +97,8 @@ tally_status tally_dist_optimizer_derive(tally_dist_optimizer *o, uint64_t steps
     TALLY_TRY(check_not_open(o));
     if (!option) return TALLY_FAIL(OPTION, "there is no option %s", name);
     TALLY_TRY(dist_resolve_options(o));
-    TALLY_TRY(plan_program_exchange(&o->run, 1, 1, 0, NULL));
-    if (steps) TALLY_TRY(plan_rounds(&o->run, steps));
+    TALLY_TRY(plan_program_exchange(o->run.config, 1, 1, 0, NULL));
+    if (steps) TALLY_TRY(plan_rounds(o->run.config, steps));
     *value = o->value;
     return tally_option_print(option, o->run.options, o->value, sizeof o->value);
 }

@@ -3,8 +3,9 @@
 #include "api/dist_optimizer/dist_optimizer.h"
 #include "base/spec/pairs.h"
 #include "parallel/exchange/powersgd.h"
+#include "plan/plan.h"
 #include "plan/recipe/recipe.h"
-#include "run/plan/plan.h"
+#include "run/config/config.h"
 #include "train/common/observer.h"
 #include "train/server/consistency/consistency.h"
 
@@ -51,7 +52,7 @@ static int count_workers(const tally_dist_optimizer *o)
 /* The results become settings, because a run without data derives nothing when it is opened. */
 static tally_status apply_recipe(tally_dist_optimizer *o, void (*rules)(recipe *r))
 {
-    recipe r = recipe_of(&o->run, NULL);
+    recipe r = recipe_of(o->run.config, NULL);
     const settings *s = r.settings;
 
     r.workers = count_workers(o);
@@ -60,7 +61,7 @@ static tally_status apply_recipe(tally_dist_optimizer *o, void (*rules)(recipe *
     o->lr_factor *= r.rate;
     for (size_t i = 0; i < s->derived_count; i++)
         TALLY_TRY(tally_run_set(&o->run, s->derived[i].name, s->derived[i].value));
-    return plan_resolve(&o->run);
+    return run_plan_resolve(&o->run);
 }
 
 /* The recipe's rate is for Adam, and momentum SGD can diverge at it.  With u updates in a step,
@@ -81,7 +82,7 @@ static tally_status adapt_momentum(tally_dist_optimizer *o, const recipe *r)
     snprintf(beta, sizeof beta, "%.9g",
              1 - (1 - recipe_number(r, "rule.beta")) / updates);
     TALLY_TRY(tally_run_set(&o->run, "rule.beta", beta));
-    return plan_resolve(&o->run);
+    return run_plan_resolve(&o->run);
 }
 
 tally_status dist_resolve_options(tally_dist_optimizer *o)
@@ -89,8 +90,8 @@ tally_status dist_resolve_options(tally_dist_optimizer *o)
     tally_config_close(&o->run);
     TALLY_TRY(tally_config_copy(&o->run, &o->request, NULL));
     TALLY_TRY(set_defaults(&o->run));
-    TALLY_TRY(plan_resolve(&o->run));
-    const recipe r = recipe_of(&o->run, NULL);
+    TALLY_TRY(run_plan_resolve(&o->run));
+    const recipe r = recipe_of(o->run.config, NULL);
 
     o->lr_factor = 1;
     o->servers_optimize = r.has[CAP_server_ranks] && !r.has[CAP_plain_sgd];

@@ -9,9 +9,10 @@
 #include "cli/elastic/roles.h"
 #include "cli/launch/training.h"
 #include "data/json.h"
+#include "plan/request/settings.h"
 #include "run/checkpoint/rewind/resume_point.h"
 #include "run/checkpoint/schedule/automatic_folder.h"
-#include "run/config/precedence.h"
+#include "run/config/config.h"
 #include "run/elastic/support.h"
 #include "run/resume/first_start.h"
 

@@ -5,13 +5,13 @@
 #include "base/spec/pairs.h"
 #include "base/status.h"
 #include "comm/network.h"
-#include "run/auto/options.h"
+#include "plan/method/auto_options.h"
+#include "plan/method/validation.h"
+#include "plan/plan.h"
 #include "run/checkpoint/rewind/outputs.h"
 #include "run/checkpoint/rewind/resume_point.h"
 #include "run/config/config.h"
-#include "run/config/validation.h"
 #include "run/health/reproducibility.h"
-#include "run/plan/plan.h"
 #include "run/plan/request.h"
 #include "run/resume/first_start.h"
 #include "tools/console/network/flags.h"
@@ -78,7 +78,7 @@ static tally_status prepare_resumed(const char *resume, tally_run *request,
     TALLY_TRY(resume_point_read(&point, description, &is_pending));
     TALLY_TRY(request_prepare_resumed(request, resume, *description));
     TALLY_TRY(resume_point_mark(&point, request));
-    return plan_resolve(request);
+    return run_plan_resolve(request);
 }
 
 bool training_resolve(const launch_plan *p, cli_run_file *file, tally_run *request,
@@ -120,8 +120,9 @@ bool training_wants_one_rank_per_host(const launch_plan *p)
     if (description)
         return servers &&
                json_integer_value(json_object_get(description, "ranks_on_node_0")) == 1;
-    return auto_is_async(&request) && !(servers && strtol(servers, NULL, 10) > 1) &&
-           !o->ranks && !tally_spec_has_key(o->trainer, "replay") &&
+    return auto_is_async(request.config) &&
+           !(servers && strtol(servers, NULL, 10) > 1) && !o->ranks &&
+           !tally_spec_has_key(o->trainer, "replay") &&
            tally_config_is_default("attack", o->attack);
 }
 

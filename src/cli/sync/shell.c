@@ -7,7 +7,7 @@
 #include "cli/elastic/roles.h"
 #include "cli/sync/job.h"
 #include "data/blocks/replay.h"
-#include "run/weights/hub.h"
+#include "model/pretrained/hub/hub.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 /* levels.h — the key `levels` of an exchange: whether the ranks of a host sum their vectors before
  * anything goes to other hosts (comm/two_level.h).  Without the key an exchange is flat.
- * run/plan/exchange/form.c decides where a new run gets it. */
+ * plan/exchange/form.c decides where a new run gets it. */
 
 #ifndef TALLY_PARALLEL_EXCHANGE_LEVELS_H
 #define TALLY_PARALLEL_EXCHANGE_LEVELS_H

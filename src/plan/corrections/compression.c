@@ -1,6 +1,6 @@
 /* compression.c — how compressed gradients correct the recipe of all-reduce.
  *
- * The rules follow a compressor's error (run/config/traits.c), so a lossless setting has none, and a
+ * The rules follow a compressor's error (plan/method/traits.c), so a lossless setting has none, and a
  * new compressor needs no rule of its own.  bench/recipes measures the result. */
 
 #include "plan/recipe/recipe.h"

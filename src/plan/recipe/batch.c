@@ -8,11 +8,11 @@
  * plan/recipe/recipe_constants.h has the constants, and bench/defaults measures the result. */
 
 #include "base/text.h"
+#include "plan/exchange/form.h"
+#include "plan/method/micro_batches.h"
+#include "plan/recipe/batch_norm.h"
 #include "plan/recipe/scaling.h"
 #include "plan/recipe/sparse.h"
-#include "run/config/micro_batches.h"
-#include "run/plan/exchange/form.h"
-#include "run/setup/batch_norm.h"
 
 #include <inttypes.h>
 #include <jansson.h>
@@ -314,7 +314,7 @@ static void set_micro_batches(sizes *z)
         return;
     if (z->batch.is_open && z->accumulate.is_open) tally_micro_batches_divide(&o);
     if (r->facts->model.norm_values)
-        o.batch = run_batch_norm_merged_size(&o, r->facts->model.norm_values);
+        o.batch = batch_norm_merged_size(&o, r->facts->model.norm_values);
     z->batch.value = (double)o.batch;
     z->accumulate.value = (double)all / (double)o.batch;
 }

@@ -6,9 +6,8 @@
 #include "base/option.h"
 #include "base/spec/pairs.h"
 #include "plan/corrections/admm_layout.h"
+#include "plan/cost/rates.h"
 #include "plan/recipe/recipe.h"
-#include "run/elastic/supervision.h"
-#include "run/rates.h"
 
 #include <stdlib.h>
 
@@ -112,7 +111,7 @@ static bool spreads_servers(const recipe *r)
 
     return plan_is_new_option(s, "trainer") && !s->request.keeps_tensors &&
            recipe_number(r, "trainer.servers") > 1 && !r->has[CAP_private_files] &&
-           (!attack || attack->delay) && !getenv(TALLY_SUPERVISION);
+           (!attack || attack->delay) && !s->job.is_elastic;
 }
 
 static void choose_for_optimizer(recipe *r, bool rate_is_for_sgd)
@@ -233,22 +232,20 @@ static tally_status choose_server_by_keys(settings *s)
 
 /* The components follow from what the fixed defaults select.  That selection leaves out the keys
  * that may be meant for a member that the recipe chooses. */
-tally_status plan_choose_components(tally_run *request, bool rate_is_for_sgd)
+tally_status plan_choose_components(settings *s, bool rate_is_for_sgd)
 {
-    settings *s = request->config;
 
-    if (!s) return tally_config_resolve(request);
     s->mode = (plan_mode){0};
     s->derived_count = 0;
-    if (!tally_config_says(request, "recipe") && !s->request.derives_precision)
-        return tally_config_resolve(request);
+    if (!tally_settings_given(s, "recipe") && !s->request.derives_precision)
+        return tally_settings_resolve(s);
     TALLY_TRY(choose_server_by_keys(s));
     s->is_provisional = true;
-    const tally_status status = tally_config_resolve(request);
+    const tally_status status = tally_settings_resolve(s);
 
     s->is_provisional = false;
     TALLY_TRY(status);
-    recipe r = recipe_of(request, NULL);
+    recipe r = recipe_of(s, NULL);
 
     if (s->resolved->recipe != RECIPE_FIXED) {
         if (has_open_admm_keys(&r)) choose_for_admm(&r);
@@ -260,5 +257,5 @@ tally_status plan_choose_components(tally_run *request, bool rate_is_for_sgd)
                          "the modeled speed of the threads");
     plan_choose_precision(&r);
     TALLY_TRY(r.status);
-    return tally_config_resolve(request);
+    return tally_settings_resolve(s);
 }

@@ -86,9 +86,9 @@ static int count_workers(const recipe *r)
     return workers ? workers : r->facts->workers;
 }
 
-recipe recipe_of(const tally_run *run, const plan_facts *facts)
+recipe recipe_of(settings *s, const plan_facts *facts)
 {
-    recipe r = {.settings = run->config, .facts = facts, .rate = run->options->rate};
+    recipe r = {.settings = s, .facts = facts, .rate = s->resolved->rate};
 
     tally_selection_capabilities(&r.settings->selection, r.has);
     r.kind = kind_of(&r);

@@ -4,7 +4,7 @@
 
 #include "base/option.h"
 #include "base/text.h"
-#include "run/config/names.h"
+#include "plan/request/names.h"
 
 #include <math.h>
 #include <stdarg.h>

@@ -7,9 +7,9 @@
 #ifndef TALLY_PLAN_RECIPE_RECIPE_H
 #define TALLY_PLAN_RECIPE_RECIPE_H
 
+#include "plan/facts.h"
+#include "plan/method/derived.h"
 #include "plan/recipe/recipe_constants.h"
-#include "run/config/derived.h"
-#include "run/plan/facts.h"
 
 enum { RECIPE_REASON_MAX = 256 };
 
@@ -42,7 +42,7 @@ typedef struct recipe {
 /* ---- job.c ---- */
 
 /* The recipe of a resolved run, before any rule. */
-recipe recipe_of(const tally_run *run, const plan_facts *facts);
+recipe recipe_of(settings *s, const plan_facts *facts);
 
 /* Whether the rules for messages apply. */
 bool plan_chooses_messages(const recipe *r);
@@ -122,7 +122,7 @@ double recipe_clamp(double x, double min, double max);
 /* ---- the steps of a plan ---- */
 
 /* components.c: plan_resolve, with the answer for a mode that depends on the rate. */
-tally_status plan_choose_components(tally_run *request, bool rate_is_for_sgd);
+tally_status plan_choose_components(settings *request, bool rate_is_for_sgd);
 
 /* components.c: whether the trainer is pdADMM, with derived keys. */
 bool plan_has_admm_recipe(const recipe *r);
@@ -131,7 +131,7 @@ bool plan_has_admm_recipe(const recipe *r);
 void plan_choose_precision(recipe *r);
 
 /* order.c: chooses the order of the samples before any number, and resolves the plan again. */
-tally_status plan_choose_order(tally_run *plan, const plan_facts *facts);
+tally_status plan_choose_order(settings *plan, const plan_facts *facts);
 
 /* batch_norm.c: chooses local or shared statistics, once the batch size is known. */
 void plan_choose_batch_norm(recipe *r);

@@ -10,13 +10,14 @@
 #include "comm/transport/sim/sim.h"
 #include "parallel/attack/attack.h"
 #include "parallel/partition/shards.h"
+#include "plan/method/auto_options.h"
+#include "plan/plan.h"
 #include "plan/recipe/scaling.h"
+#include "plan/request/settings.h"
 #include "run/auto/hosts.h"
-#include "run/auto/options.h"
 #include "run/auto/timing.h"
-#include "run/config/precedence.h"
+#include "run/config/config.h"
 #include "run/internals.h"
-#include "run/plan/plan.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -49,7 +50,7 @@ auto_conditions auto_conditions_of(const tally_run *request, const tally_run *ru
         .job.is_modeled = sim_counts_flops(run->comm),
         .rates = workload_rates(run),
         .comm = stages == 1 && run->comm->topology ? run->comm : NULL,
-        .base = auto_is_async(request) ? AUTO_SERVER : AUTO_EXACT,
+        .base = auto_is_async(request->config) ? AUTO_SERVER : AUTO_EXACT,
         .may_drop_hosts =
             auto_allows_fewer_hosts(run) && auto_suits_fewer_hosts(request) &&
             !tally_provides(&run->comm->ops->about, NULL, "virtual_ranks")};
@@ -98,7 +99,7 @@ tally_network auto_network_on(const auto_conditions *c, int hosts)
 tally_status auto_options_on(const auto_conditions *c, int hosts, const char *flags,
                              tally_run *plan)
 {
-    if (!c->facts) return plan_compute(c->request, NULL, flags, plan);
+    if (!c->facts) return run_plan_compute(c->request, NULL, flags, plan);
     const tally_network net = auto_network_on(c, hosts);
     plan_facts facts = *c->facts;
 
@@ -106,7 +107,7 @@ tally_status auto_options_on(const auto_conditions *c, int hosts, const char *fl
         facts.ranks = facts.workers = net.ranks;
         facts.hosts = net.nodes;
     }
-    return plan_compute(c->request, &facts, flags, plan);
+    return run_plan_compute(c->request, &facts, flags, plan);
 }
 
 /* ---- the methods ---- */
@@ -175,9 +176,10 @@ static bool is_candidate(const auto_conditions *c, const tally_run *exact,
         return false;
     if (auto_has_servers(method)) return suits_server(c, exact, method);
     if (!m->sets_muon && !m->sends_signs) return true;
-    const recipe r = recipe_of(exact, c->facts);
+    const recipe r = recipe_of(exact->config, c->facts);
 
-    return auto_derives_recipe(exact) && !tally_config_says(c->request, "rule") &&
+    return auto_derives_recipe(exact->config) &&
+           !tally_config_says(c->request, "rule") &&
            !tally_config_says(c->request, "rate") &&
            (!m->sets_muon ||
             (scaling_suits_muon(&r) && c->timings.load.matrix_flops > 0));
@@ -209,7 +211,7 @@ static void assess(auto_conditions *c, const tally_run *exact, size_t method,
         tally_text_append(flags, sizeof flags, &used, " --mix.every 8");
     if (!is_candidate(c, exact, method) ||
         auto_options_on(c, auto_count_hosts(c), flags, &plan) ||
-        !auto_keeps_options(exact, &plan, sets_optimizer) ||
+        !auto_keeps_options(exact->config, plan.config, sets_optimizer) ||
         !(m->sends_signs || suits_optimizer(plan.options)) ||
         (clock &&
          timing_of_compression(clock, c->rates, plan.options, t->load.sizes.weights,
@@ -241,16 +243,16 @@ static void assess_servers(auto_conditions *c, const tally_run *base)
 static tally_status assess_batches(auto_conditions *c, const char *flags)
 {
     if (auto_has_fixed_length(c) || c->request->options->pipeline > 1 ||
-        !auto_batch_is_open(c->request))
+        !auto_batch_is_open(c->request->config))
         return TALLY_OK;
     plan_facts facts = *c->facts;
     tally_run one;
 
     facts.ranks = facts.workers = facts.hosts = 1;
-    const tally_status status = plan_compute(c->request, &facts, flags, &one);
+    const tally_status status = run_plan_compute(c->request, &facts, flags, &one);
 
     if (!status) {
-        const recipe r = recipe_of(&one, &facts);
+        const recipe r = recipe_of(one.config, &facts);
 
         c->samples = (double)one.options->epochs * (facts.rows - facts.held_out);
         if (scaling_applies(&r) && !tally_config_says(c->request, "rate")) {

@@ -3,11 +3,11 @@
 #ifndef TALLY_RUN_AUTO_CONDITIONS_H
 #define TALLY_RUN_AUTO_CONDITIONS_H
 
+#include "plan/facts.h"
 #include "run/auto/choice.h"
 #include "run/auto/methods.h"
 #include "run/auto/speeds.h"
 #include "run/auto/workload.h"
-#include "run/plan/facts.h"
 
 /* The measured times, in seconds on one rank.  It has no pointers, so ranks can gather it. */
 typedef struct auto_timings {

@@ -14,12 +14,13 @@
 #include "comm/transport/sim/sim.h"
 #include "comm/transport/virtual/pool.h"
 #include "kernels/machine/topology.h"
-#include "run/auto/options.h"
+#include "plan/method/auto_options.h"
+#include "plan/plan.h"
+#include "plan/request/names.h"
 #include "run/auto/search.h"
 #include "run/auto/trial.h"
-#include "run/config/names.h"
+#include "run/config/config.h"
 #include "run/internals.h"
-#include "run/plan/plan.h"
 #include "run/rows/exchange.h"
 #include "run/step_cost.h"
 #include "train/common/observer.h"
@@ -151,7 +152,7 @@ static void compare_with_one_host(run_forecast *f, const tally_run *run, double 
 
     if (!(f->load.per_sample > 0) || !has_workload(run) || run->comm->size == 1 ||
         run->resume || tally_config_copy(&request, f->request, is_not_method) ||
-        plan_resolve(&request))
+        run_plan_resolve(&request))
         return;
     auto_conditions c = conditions_of(&f->load, &request, run);
 
@@ -196,7 +197,7 @@ static void warn(const run_forecast *f, const tally_run *run)
         snprintf(advice, sizeof advice, "; they share %zu core%s", cores,
                  tally_text_plural(cores));
     } else if (b->flags[0]) {
-        const bool replaces = auto_fixed_flags(f->request, fixed, sizeof fixed);
+        const bool replaces = auto_fixed_flags(f->request->config, fixed, sizeof fixed);
 
         tally_text_append(
             advice, sizeof advice, &used,
@@ -442,7 +443,7 @@ void forecast_without_steps(run_forecast *f, const tally_run *run)
     f->first_step = run->step;
     f->seconds =
         run_internals_of(run)->choice.expected_seconds; /* of --strategy auto */
-    if (f->seconds > 0 && auto_is_async(f->request))
+    if (f->seconds > 0 && auto_is_async(f->request->config))
         measure(f, run); /* its explanation has no time on one host */
     if (!(f->seconds > 0) && (is_wanted(run) || run->comm->size == 1) &&
         measure(f, run))

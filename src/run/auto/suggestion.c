@@ -2,8 +2,8 @@
 
 #include "run/auto/suggestion.h"
 
+#include "plan/method/auto_options.h"
 #include "run/auto/auto.h"
-#include "run/auto/options.h"
 #include "train/common/observer.h"
 
 #include <math.h>
@@ -41,7 +41,8 @@ void auto_suggest(const tally_run *run, const tally_run *given)
     if (!(share > 0.5) || !has_replicas_on_other_hosts(run) ||
         auto_choice_of(run)->flags[0])
         return;
-    const bool replaces = !run->resume && auto_fixed_flags(given, fixed, sizeof fixed);
+    const bool replaces =
+        !run->resume && auto_fixed_flags(given->config, fixed, sizeof fixed);
 
     run_say(run,
             "%.0f %% of the training time was spent waiting for the network; try %s"

@@ -8,7 +8,7 @@
 
 #include "tally/run.h"
 
-#include "run/rates.h"
+#include "plan/cost/rates.h"
 
 /* A clock for computation on this thread. */
 double timing_now(const tally_comm *c);

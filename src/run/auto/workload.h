@@ -3,8 +3,8 @@
 #ifndef TALLY_RUN_AUTO_WORKLOAD_H
 #define TALLY_RUN_AUTO_WORKLOAD_H
 
+#include "plan/cost/rates.h"
 #include "run/auto/speeds.h"
-#include "run/rates.h"
 #include "train/common/cost.h"
 
 enum { WORKLOAD_MAX_TIMED = 5 };

@@ -6,9 +6,9 @@
 
 #include "base/declaration.h"
 #include "base/scalar.h"
+#include "plan/method/remedy.h"
 #include "run/balance/balance.h"
 #include "run/balance/global_batch.h"
-#include "run/config/advice/remedy.h"
 #include "run/footprint.h"
 #include "run/internals.h"
 #include "run/setup/batch_norm.h"
@@ -65,15 +65,13 @@ bool run_can_balance(const tally_run *run)
     if (!trainer_takes_shares(run)) return false;
     const tally_remedy remedy = {.added = " --balance true"};
     tally_conflict conflict;
-    tally_run changed;
+    SCOPED_SETTINGS changed = {0};
 
     if (run->workers == 1 || run->objective || has_given_shares(run->options))
         return false;
-    const bool is_valid =
-        !tally_remedy_apply(&remedy, run, &changed) &&
-        !tally_conflict_find(&((const settings *)changed.config)->selection, &conflict);
+    const bool is_valid = !tally_remedy_apply(&remedy, run->config, &changed) &&
+                          !tally_conflict_find(&changed.selection, &conflict);
 
-    tally_config_close(&changed);
     tally_error_clear();
     return is_valid && !find_obstacle(run);
 }

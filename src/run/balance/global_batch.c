@@ -3,8 +3,8 @@
 #include "run/balance/global_batch.h"
 
 #include "base/declaration.h"
+#include "plan/method/micro_batches.h"
 #include "run/checkpoint/description.h"
-#include "run/config/micro_batches.h"
 #include "run/internals.h"
 
 tally_status run_recall_planned_batch(tally_run *run)

@@ -52,9 +52,6 @@ bool tally_description_is_embedded(const char *path);
  * checkpoint its value is the stored hash, if the same rows still have that one; otherwise "". */
 #define UNCHECKED_DATA_KEY "unchecked_data"
 
-/* A stored option that is a count; 0 if it is missing. */
-uint64_t tally_description_count(const json_t *description, const char *option);
-
 /* Returns the id of the run, which its processes and checkpoints share; 0 if
  * unknown. */
 uint64_t tally_description_run(const json_t *description);

@@ -16,8 +16,9 @@
 #include "data/json.h"
 #include "data/order/order.h"
 #include "model/pretrained/pretrained.h"
+#include "plan/request/names.h"
+#include "plan/request/settings.h"
 #include "run/checkpoint/description.h"
-#include "run/config/names.h"
 #include "run/data/files.h"
 
 #include <inttypes.h>

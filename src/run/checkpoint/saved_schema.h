@@ -3,8 +3,8 @@
 #ifndef TALLY_RUN_CHECKPOINT_SAVED_SCHEMA_H
 #define TALLY_RUN_CHECKPOINT_SAVED_SCHEMA_H
 
+#include "plan/facts.h"
 #include "run/outline.h"
-#include "run/plan/facts.h"
 
 #include <jansson.h>
 

@@ -1,291 +1,64 @@
-/* config.c — settings by name, from several origins, resolved to one set of options.
- *
- *     settings   (origin, name, value) in the order they came; each checked as it comes
- *     member     of a family, and the rate: precedence.c and implied.c decide
- *     options    the member's defaults, then the pairs of that spec, then the keys
- *                ("rule.beta2") whose origin is not lower than the spec's
- *
- * Keys are checked when the member is known, that is at the end.  One whose value has a
- * comma is refused, unless it is a path or names columns. */
+/* config.c — the settings of a tally_run: what the planner does with them, and what the opened run
+ * records in them. */
 
 #include "run/config/config.h"
 
-#include "base/mirror.h"
-#include "base/option.h"
-#include "base/spec/pairs.h"
-#include "base/text.h"
 #include "data/text/text.h"
 #include "model/model.h"
-#include "model/pretrained/classifier/classifier.h"
-#include "run/config/implied.h"
-#include "run/config/micro_batches.h"
-#include "run/config/names.h"
-#include "run/config/players.h"
-#include "run/config/precedence.h"
-#include "run/config/precision.h"
-#include "run/config/validation.h"
-#include "train/research/task/task.h"
+#include "plan/method/validation.h"
+#include "plan/plan.h"
+#include "run/elastic/supervision.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum { NAME_MOST = TALLY_LABEL_MOST };
-
-static const char who[] = "tally train"; /* begins sentences on plain options */
-
-/* run->config becomes a settings. */
-static tally_status settings_open(tally_run *run)
+tally_status run_open_settings(tally_run *run)
 {
-    if (run->config) return TALLY_OK;
-    settings *fresh = run->config = malloc(sizeof *fresh);
+    settings *s = run->config ? run->config : tally_allocate(1, sizeof *s);
 
-    if (!fresh) return TALLY_FAIL(MEMORY, "%s: no memory for options", who);
-    *fresh = (settings){.origin = TALLY_FROM_COMMAND, .where = ""};
+    if (!s) return TALLY_FAIL(MEMORY, "no memory for the options");
+    s->job = (job_kind){.own_objective = run->objective,
+                        .resumes = run->resume,
+                        .only_evaluates = run->like,
+                        .is_elastic = getenv(TALLY_SUPERVISION)};
+    run->config = s;
     return TALLY_OK;
 }
 
-static tally_status settings_add(settings *s, const char *name, const char *value,
-                                 const char *typed)
+tally_status run_show_options(tally_run *run, tally_status status)
 {
-    const setting fresh = {s->origin, s->where, tally_settings_keep(s, name),
-                           tally_settings_keep(s, value),
-                           .typed = typed ? tally_settings_keep(s, typed) : NULL};
-
-    TALLY_TRY(tally_arena_check(&s->texts, "option %s", name));
-    TALLY_TRY(tally_array_reserve(&s->at, &s->room, s->count + 1, sizeof fresh));
-    s->at[s->count++] = fresh;
-    return TALLY_OK;
+    run->options = run_settings(run)->resolved;
+    return status;
 }
 
-tally_status tally_config_from(tally_run *run, tally_origin origin, const char *where)
+tally_status tally_run_set(tally_run *run, const char *name, const char *value)
 {
-    TALLY_TRY(settings_open(run));
-    settings *s = run->config;
-    const char *copy = tally_settings_keep(s, where ? where : "");
-    if (!copy) return TALLY_FAIL(MEMORY, "%s: no memory for options", who);
-    s->where = copy;
-    s->origin = origin;
-    return TALLY_OK;
+    TALLY_TRY(run_open_settings(run));
+    return tally_settings_set(run->config, name, value);
 }
 
 tally_status tally_config_copy(tally_run *to, const tally_run *from,
                                bool (*wants)(const char *name))
 {
-    TALLY_TRY(settings_open(to));
-    const settings *source = from->config;
-    settings *s = to->config;
-
-    if (!source) return TALLY_OK;
-    s->request = source->request;
-    s->flags = source->flags ? tally_settings_keep(s, source->flags) : NULL;
-    s->commands = source->commands ? tally_settings_keep(s, source->commands) : NULL;
-    s->shares = source->shares;
-    s->inherits_micro_batches = source->inherits_micro_batches;
-    for (size_t i = 0; i < source->count; i++) {
-        const setting *x = &source->at[i];
-
-        if (wants && !wants(x->name)) continue;
-        TALLY_TRY(tally_config_from(to, x->origin, x->where));
-        TALLY_TRY(settings_add(s, x->name, x->value, x->typed));
-        memcpy(s->at[s->count - 1].flag, x->flag, sizeof x->flag);
-    }
-    return tally_config_from(to, TALLY_FROM_COMMAND, NULL);
+    TALLY_TRY(run_open_settings(to));
+    return from->config ? tally_settings_copy(to->config, from->config, wants)
+                        : TALLY_OK;
 }
 
-void tally_config_close(tally_run *run)
+tally_status tally_config_take(tally_run *run, const json_t *options,
+                               bool (*wants)(const char *name))
 {
-    settings *s = run->config;
-
-    if (!s) return;
-    free(s->at);
-    tally_arena_free(&s->texts);
-    tally_options_close(&tally_config_about, s->resolved);
-    tally_selection_close(&s->selection);
-    free(s);
-    run->config = NULL;
-    run->options = NULL;
+    TALLY_TRY(run_open_settings(run));
+    return tally_settings_take(run->config, TALLY_FROM_COMMAND, options, wants);
 }
 
-/* Begins the sentence of a failure with the place of the setting that caused it. */
-static tally_status at_place(const char *where, tally_status status)
+tally_status tally_config_read(tally_run *run, const char *path,
+                               const json_t *description,
+                               bool (*wants)(const char *name))
 {
-    if (status == TALLY_OK || !where[0]) return status;
-    return tally_fail(status, __FILE__, __LINE__, __func__, "%s: %s", where,
-                      tally_error_sentence());
-}
-
-tally_status tally_run_set(tally_run *run, const char *name, const char *value)
-{
-    char field[NAME_MOST], canonical[TALLY_SPEC_MOST], mirrored[TALLY_PATH_MOST];
-
-    TALLY_TRY(settings_open(run));
-    settings *s = run->config;
-    const char *typed = s->origin > TALLY_FROM_MANIFEST ? value : NULL;
-
-    tally_config_field(name, field);
-    value =
-        tally_config_canonical(field, tally_mirror_path(value, mirrored), canonical);
-    if (strcmp(field, "model") == 0)
-        TALLY_TRY(at_place(s->where, tally_config_detect_model(&value, canonical)));
-    if (strcmp(field, "adapter") == 0)
-        TALLY_TRY(at_place(s->where, tally_config_detect_adapter(&value, canonical)));
-    TALLY_TRY(at_place(s->where, tally_setting_check(field, name, value)));
-    TALLY_TRY(settings_add(s, field, value, typed));
-    if (s->origin > TALLY_FROM_MANIFEST && !strchr(name, '.') == !strchr(field, '.'))
-        snprintf(s->at[s->count - 1].flag, sizeof s->at->flag, "%.*s",
-                 (int)strcspn(name, "."), name);
-    return TALLY_OK;
-}
-
-/* A source without the key regression has classes unless it is given a target. */
-static bool is_implied(const settings *s, const setting *x, const tally_about *about)
-{
-    return strcmp(x->name, "data.regression") == 0 && strcmp(x->value, "false") == 0 &&
-           tally_options_find(about, "label") &&
-           !tally_options_find(about, "regression") &&
-           !tally_settings_winner(s, "data.target");
-}
-
-/* Sets the keys of a family on its member's options, lowest origin first; a spec that
- * is a word has none. */
-static tally_status set_keys(const settings *s, const tally_option *o,
-                             tally_origin from, const tally_about *about, void *opened)
-{
-    char member[2 * NAME_MOST], flag[NAME_MOST];
-    const bool may_be_replaced =
-        s->is_provisional &&
-        tally_config_field_is_of(o->name, "schedule consistency clip");
-
-    if (s->is_provisional && strcmp(o->name, "rule") == 0) return TALLY_OK;
-    snprintf(member, sizeof member, "%s %.63s", tally_flag_label(o->name, flag),
-             tally_member_label(tally_settings_family(o->name), about->name));
-    for (size_t i = 0; i < s->derived_count; i++) {
-        const derived_value *d = &s->derived[i];
-        const char *key = tally_setting_key(&(setting){.name = d->name}, o->name);
-
-        if (key) TALLY_TRY(tally_options_set(member, about, opened, key, d->value));
-    }
-    for (tally_origin origin = from; origin <= TALLY_FROM_COMMAND; origin++) {
-        for (size_t i = 0; i < s->count; i++) {
-            const setting *x = &s->at[i];
-            const char *key =
-                x->origin == origin ? tally_setting_key(x, o->name) : NULL;
-
-            if (key && !is_implied(s, x, about) &&
-                (!may_be_replaced || tally_options_find(about, key)))
-                TALLY_TRY(at_place(
-                    x->where, tally_options_set(member, about, opened, key, x->value)));
-        }
-    }
-    return TALLY_OK;
-}
-
-/* The member that may imply options of a family's members, or NULL. */
-static const tally_about *implier_of(const settings *s, const tally_family *family)
-{
-    const char *option = family == &tally_model_family      ? "trainer"
-                         : family == &tally_exchange_family ? "adapter"
-                                                            : NULL;
-
-    if (!option || !s->selection.count) return NULL;
-    const tally_about *member = tally_selection_option(&s->selection, option)->member;
-    const setting *model = tally_settings_winner(s, "model"); /* it is resolved later */
-
-    if (member || family != &tally_exchange_family || !model) return member;
-    return tally_spec_member(&tally_model_family, model->value);
-}
-
-/* Opens a member with the defaults that another implies ("gamlp.init=uniform"), under the
- * pairs of its spec. */
-static tally_status open_implied(const tally_family *family, const tally_about *implier,
-                                 const char *spec, const tally_about **about,
-                                 void **opened)
-{
-    const char *pairs = strchr(spec, ':');
-    char joined[2 * TALLY_SPEC_MOST], key[2 * NAME_MOST];
-    size_t used = 0, count = 0;
-
-    tally_text_append(joined, sizeof joined, &used, "%.*s", (int)strcspn(spec, ":"),
-                      spec);
-    TALLY_TRY(tally_family_find(family, joined, about));
-    for (const tally_option *o = (*about)->options; o && o->name; o++) {
-        snprintf(key, sizeof key, "%s.%s", (*about)->name, o->name);
-        const tally_substring value = tally_implied_default(implier, key);
-
-        if (value.at)
-            tally_text_append(joined, sizeof joined, &used, "%c%s=%.*s",
-                              count++ ? ',' : ':', o->name, (int)value.length,
-                              value.at);
-    }
-    if (pairs && pairs[1])
-        tally_text_append(joined, sizeof joined, &used, ",%s", pairs + 1);
-    return tally_family_open(family, count ? joined : spec, about, opened);
-}
-
-/* With a loss or class weights of the user's, the label of a table is not tested for counts. */
-static bool insists_on_classes(const settings *s, const tally_family *family,
-                               const char *spec)
-{
-    return family == &tally_source_family &&
-           tally_spec_provides(family, spec, "csv_columns") &&
-           (tally_settings_given(s, "loss") ||
-            tally_settings_given(s, "class_weights")) &&
-           !tally_settings_winner(s, "data.target") &&
-           !tally_spec_has_key(spec, "target") &&
-           !tally_spec_has_key(spec, "regression") && !tally_settings_stored(s, "data");
-}
-
-/* "adam" and "beta2=0.9" -> "adam:beta1=0.9,beta2=0.9,...", behind what text has. */
-static tally_status resolve_member(const settings *s, const tally_option *o,
-                                   tally_origin from, const char *spec, char *text,
-                                   size_t most)
-{
-    const tally_family *family = tally_settings_family(o->name);
-    const tally_about word = {.name = spec}, *about = &word;
-    void *opened = NULL;
-    tally_status status;
-    size_t used = strlen(text);
-
-    if (implier_of(s, family))
-        TALLY_TRY(open_implied(family, implier_of(s, family), spec, &about, &opened));
-    else if (!tally_spec_is_word(family, spec))
-        TALLY_TRY(tally_family_open(family, spec, &about, &opened));
-    status = insists_on_classes(s, family, spec)
-                 ? tally_options_set(o->name, about, opened, "regression", "false")
-                 : TALLY_OK;
-    if (!status) status = set_keys(s, o, from, about, opened);
-    if (used) tally_text_append(text, most, &used, "+");
-    if (!status) status = tally_spec_print(about, opened, text + used, most - used);
-    tally_options_close(about, opened);
-    return status;
-}
-
-static tally_status resolve_family(const settings *s, const tally_option *o,
-                                   const char *otherwise, char *text, size_t most)
-{
-    char spec[TALLY_SPEC_MOST], one[TALLY_SPEC_MOST];
-    const char *left = spec;
-    tally_origin from;
-
-    text[0] = '\0';
-    TALLY_TRY(tally_settings_spec(s, o, otherwise, spec, &from));
-    while (left) {
-        tally_spec_take_member(tally_settings_family(o->name), &left, one);
-        TALLY_TRY(resolve_member(s, o, from, one, text, most));
-    }
-    return TALLY_OK;
-}
-
-bool tally_config_is_default(const char *name, const char *value)
-{
-    static const settings nothing = {0};
-    const tally_option *o = tally_settings_option(name);
-    char text[TALLY_SPEC_MOST];
-
-    return tally_settings_family(name) &&
-           resolve_family(&nothing, o, o->initial, text, sizeof text) == TALLY_OK &&
-           strcmp(text, value) == 0;
+    TALLY_TRY(run_open_settings(run));
+    return tally_settings_read(run->config, path, description, wants);
 }
 
 bool tally_config_says(const tally_run *run, const char *name)
@@ -293,226 +66,41 @@ bool tally_config_says(const tally_run *run, const char *name)
     return run->config && tally_settings_given(run->config, name);
 }
 
-static tally_status select_members(settings *s, tally_choice *c, const char *specs)
-{
-    bool changed = !tally_config_is_default(c->option->name, specs);
-    char one[TALLY_SPEC_MOST];
-
-    while (specs) {
-        tally_spec_take_member(tally_settings_family(c->option->name), &specs, one);
-        TALLY_TRY(tally_selection_set(&s->selection, c, one, changed));
-    }
-    return TALLY_OK;
-}
-
-/* A trainer with the name of a task, such as --trainer meta:inner=3, selects that task with
- * its own options.  text: the task as it was resolved without this rule. */
-static tally_status take_task_of_trainer(const settings *s, tally_choice *task,
-                                         char text[TALLY_SPEC_MOST])
-{
-    const tally_choice *trainer = tally_selection_option(&s->selection, "trainer");
-    const setting *given = tally_settings_given(s, "task");
-
-    if (!tally_spec_member(&tally_task_family, trainer->value)) return TALLY_OK;
-    if (given && given->origin > TALLY_FROM_MANIFEST &&
-        strcmp(text, trainer->value) != 0)
-        return TALLY_FAIL(
-            OPTION,
-            "--trainer %s selects --task %s with the trainer's options; remove --trainer or --task",
-            trainer->member->name, trainer->member->name);
-    snprintf(text, TALLY_SPEC_MOST, "%s", trainer->value);
-    task->implied_by = trainer;
-    task->given = false;
-    return TALLY_OK;
-}
-
-static bool starts_pretrained(const settings *s)
-{
-    const tally_choice *model = tally_selection_option(&s->selection, "model");
-
-    return model->member &&
-           tally_provides(model->member, model->keys, "pretrained_weights");
-}
-
-/* Keys that only the option's own default has, as in --momentum 0.8, select that default. */
-static bool keys_reject_fallback(const settings *s, const tally_choice *c,
-                                 const char *value, char scratch[TALLY_SPEC_MOST])
-{
-    const tally_option *o = c->option;
-
-    if (!c->is_fallback || !resolve_family(s, o, value, scratch, TALLY_SPEC_MOST))
-        return false;
-    const bool fits = !resolve_family(s, o, o->initial, scratch, TALLY_SPEC_MOST);
-    tally_error_clear();
-    return fits;
-}
-
-static const char *default_of_recipe(const settings *s, tally_choice *c)
-{
-    const derived_value *derived = tally_derived_find(s, c->option->name);
-    const char *value = derived ? derived->value : NULL;
-
-    if (value) c->implied_by = tally_selection_option(&s->selection, "recipe");
-    return value;
-}
-
-/* config has the option's default before, and its value afterwards. */
-static tally_status resolve_option(settings *s, const tally_dropped *dropped,
-                                   tally_choice *c, tally_config *config)
-{
-    const tally_option *o = c->option;
-    char text[TALLY_SPEC_MOST], implied[TALLY_IMPLIED_MOST];
-    char initial[TALLY_OPTION_TEXT_MOST];
-    const char *value = tally_settings_value(s, o);
-
-    if (c->strategy && strcmp(o->name, "rate") == 0 && starts_pretrained(s)) {
-        c->strategy = NULL; /* its learning rate is for training from scratch */
-        value = NULL;
-    }
-    if (!value) value = default_of_recipe(s, c);
-    if (!value) value = tally_implied_value(&s->selection, dropped, c, implied);
-    if (!value) return TALLY_OK;
-    if (tally_settings_family(o->name)) {
-        if (keys_reject_fallback(s, c, value, text)) {
-            value = o->initial;
-            c->implied_by = NULL;
-            c->is_fallback = false;
-        }
-        TALLY_TRY(resolve_family(s, o, value, text, sizeof text));
-        if (strcmp(o->name, "compute") == 0) tally_precision_settle(s, text);
-        if (strcmp(o->name, "task") == 0) TALLY_TRY(take_task_of_trainer(s, c, text));
-        TALLY_TRY(tally_options_set(who, &tally_config_about, config, o->name, text));
-        return select_members(s, c, text);
-    }
-    tally_options_get(&tally_config_about, config, o->name, initial);
-    TALLY_TRY(tally_options_set(who, &tally_config_about, config, o->name, value));
-    tally_options_get(&tally_config_about, config, o->name, text);
-    return tally_selection_set(&s->selection, c, text, strcmp(text, initial) != 0);
-}
-
-/* Weights that batch normalization follows are large, and need larger steps. */
-static double rate_factor(const settings *s, const tally_choice *rate,
-                          const tally_config *config)
-{
-    tally_pretrained_config c;
-    tally_classifier o;
-
-    if (rate->implied_by == tally_selection_option(&s->selection, "model") &&
-        tally_classifier_of(config->model, &c, &o) && !o.backbone &&
-        c.architecture->rate_factor > 0)
-        return c.architecture->rate_factor;
-    return 1;
-}
-
-double tally_settings_implied_number(const settings *s, const char *name)
-{
-    tally_choice *c = tally_selection_option(&s->selection, name);
-    const tally_choice before = *c;
-    char buffer[TALLY_IMPLIED_MOST];
-    double value = strtod(
-        tally_implied_value(&s->selection, &(tally_dropped){0}, c, buffer), NULL);
-
-    if (strcmp(name, "rate") == 0) value *= rate_factor(s, c, s->resolved);
-    *c = before;
-    return value;
-}
-
-static tally_status resolve_options(settings *s, const tally_dropped *dropped,
-                                    tally_config *config)
-{
-    tally_choice *order[TALLY_CHOICES_MOST];
-    size_t count = tally_implied_order(&s->selection, order);
-
-    for (size_t i = 0; i < count; i++) {
-        tally_choice *c = order[i];
-        const setting *given = tally_settings_given(s, c->option->name);
-
-        c->given = given != NULL;
-        if (given) snprintf(c->flag, sizeof c->flag, "%s", given->flag);
-        c->strategy = tally_settings_strategy(s, c->option->name);
-    }
-    for (size_t i = 0; i < count; i++)
-        TALLY_TRY(resolve_option(s, dropped, order[i], config));
-    config->rate *=
-        rate_factor(s, tally_selection_option(&s->selection, "rate"), config);
-    return TALLY_OK;
-}
-
-/* A failure leaves the options as they were.  The number of ranks is not known yet:
- * implied defaults must suit any. */
-static tally_status resolve(tally_run *run, const tally_dropped *dropped)
-{
-    const tally_facts facts = {.several_ranks = true, .own_objective = run->objective};
-    settings *s = run->config;
-    settings next = *s;
-    void *fresh = NULL;
-    tally_status status = tally_selection_open(&next.selection, facts);
-
-    if (!status) status = tally_options_open(who, &tally_config_about, NULL, &fresh);
-    if (!status) status = resolve_options(&next, dropped, fresh);
-    if (!status) tally_micro_batches_resolve(&next, fresh);
-    tally_selection_close(status ? &next.selection : &s->selection);
-    tally_options_close(&tally_config_about, status ? fresh : s->resolved);
-    if (status) return status;
-    s->selection = next.selection;
-    run->options = s->resolved = fresh;
-    return TALLY_OK;
-}
-
-void tally_config_fit_warmup(tally_run *run, uint64_t steps)
-{
-    settings *s = run->config;
-
-    if (run->resume && steps && s->resolved->warmup > steps)
-        s->resolved->warmup = steps;
-    if (tally_config_says(run, "warmup") && !run->like) return;
-    if (steps && s->resolved->warmup > steps / 10) s->resolved->warmup = steps / 10;
-}
-
-/* tally_implied_drop, with a message about the default that it has dropped. */
-static bool drop_default(settings *s, tally_dropped *dropped)
-{
-    char own[TALLY_CHOICE_TEXT_MOST], other[TALLY_CHOICE_TEXT_MOST],
-        text[3 * TALLY_CHOICE_TEXT_MOST];
-    const tally_dropped before = *dropped;
-    tally_conflict conflict;
-
-    if (!tally_conflict_find(&s->selection, &conflict) ||
-        !tally_implied_drop(&s->selection, dropped))
-        return false;
-    for (size_t i = 0; i < s->selection.count; i++) {
-        const tally_choice *c = &s->selection.at[i];
-        const tally_choice *cause =
-            conflict.subject == c ? conflict.other : conflict.subject;
-
-        if (before.sources[i] == dropped->sources[i] || !c->read || !cause) continue;
-        /* What an option implies in general need not suit the member that it has. */
-        if (cause == c->implied_by) continue;
-        snprintf(text, sizeof text, "%s is not used with %s",
-                 tally_choice_describe(c, own), tally_choice_describe(cause, other));
-        s->dropped[i] = tally_settings_keep(s, text);
-    }
-    return true;
-}
-
 tally_status tally_config_resolve(tally_run *run)
 {
-    TALLY_TRY(settings_open(run));
-    settings *s = run->config;
-    tally_dropped dropped = {0};
+    TALLY_TRY(run_open_settings(run));
+    return run_show_options(run, tally_settings_resolve(run->config));
+}
 
-    TALLY_TRY(tally_players_assign(s));
-    TALLY_TRY(tally_config_detect_data(s));
-    memset(s->dropped, 0, sizeof s->dropped);
-    do
-        TALLY_TRY(resolve(run, &dropped));
-    while (drop_default(s, &dropped));
-    if (tally_implied_restore(&s->selection, &dropped))
-        TALLY_TRY(resolve(run, &dropped));
-    for (size_t i = 0; i < s->selection.count; i++)
-        if (!dropped.sources[i]) s->dropped[i] = NULL;
-    tally_config_fit_warmup(run, run->options->steps);
-    return TALLY_OK;
+tally_status tally_config_check(const tally_run *run, int ranks)
+{
+    return tally_settings_check(run->config, ranks, run->sourceless);
+}
+
+tally_status run_plan_resolve(tally_run *run)
+{
+    TALLY_TRY(run_open_settings(run));
+    return run_show_options(run, plan_resolve(run->config));
+}
+
+tally_status run_plan_compute(const tally_run *request, const plan_facts *facts,
+                              const char *candidate, tally_run *plan)
+{
+    *plan = (tally_run){.objective = request->objective,
+                        .resume = request->resume,
+                        .like = request->like};
+    TALLY_TRY(run_open_settings(plan));
+    return run_show_options(
+        plan, plan_compute(request->config, facts, candidate, plan->config));
+}
+
+void tally_config_close(tally_run *run)
+{
+    if (!run->config) return;
+    tally_settings_close(run->config);
+    free(run->config);
+    run->config = NULL;
+    run->options = NULL;
 }
 
 tally_status tally_config_hold(tally_run *run, bool *fits)

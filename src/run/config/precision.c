@@ -18,15 +18,6 @@ static bool is_automatic(const char *spec)
     return tally_spec_provides(&tally_precision_family, spec, "automatic_precision");
 }
 
-void tally_precision_settle(const settings *s, char spec[TALLY_SPEC_MOST])
-{
-    const tally_choice *c = tally_selection_option(&s->selection, "compute");
-    const char *settled =
-        c->read ? tally_settings_stored(s, "compute") : c->option->initial;
-
-    if (settled && is_automatic(spec)) snprintf(spec, TALLY_SPEC_MOST, "%s", settled);
-}
-
 /* Pretrained models are wide; others can have any size. */
 static unsigned candidates(const settings *s)
 {

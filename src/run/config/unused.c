@@ -11,7 +11,7 @@
 #include "base/spec/pairs.h"
 #include "base/text.h"
 #include "model/net.h"
-#include "run/config/names.h"
+#include "plan/request/names.h"
 #include "train/common/observer.h"
 
 #include <stdio.h>

@@ -5,7 +5,7 @@
 
 #include "tally/run.h"
 
-#include "run/config/selection.h"
+#include "plan/method/selection.h"
 
 /* Whether no selected member reads the option, or one declares that it ignores it. */
 bool tally_option_is_ignored(const tally_selection *s, const tally_choice *x);

@@ -7,8 +7,8 @@
 
 #include "base/option.h"
 #include "base/system/memory.h"
-#include "run/config/names.h"
-#include "run/config/precedence.h"
+#include "plan/request/names.h"
+#include "plan/request/settings.h"
 #include "train/common/observer.h"
 
 #include <fts.h>

@@ -5,8 +5,8 @@
 
 #include "tally/run.h"
 
+#include "plan/facts.h"
 #include "run/checkpoint/saved_schema.h"
-#include "run/plan/facts.h"
 
 bool run_follows_blocks(const tally_run *run);
 bool run_has_private_files(const tally_run *run);

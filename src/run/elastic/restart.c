@@ -3,9 +3,9 @@
 #include "run/elastic/restart.h"
 
 #include "base/scalar.h"
+#include "plan/plan.h"
 #include "run/auto/prediction.h"
 #include "run/internals.h"
-#include "run/plan/plan.h"
 #include "run/plan/request.h"
 #include "train/trainer.h"
 
@@ -23,7 +23,7 @@ static resumed_batch read_batch(const json_t *description)
 
 static bool user_gives_balance(const tally_run *run, const json_t *description)
 {
-    return request_overrides(run, "balance") ||
+    return request_overrides(run->config, "balance") ||
            json_object_get(json_object_get(description, "flags"), "balance");
 }
 
@@ -88,12 +88,13 @@ tally_status restart_set_options(tally_run *run, const json_t *description)
     const run_internals *in = run_internals_of(run);
 
     if (in->job_comm || stored.has_idle_ranks) {
-        TALLY_TRY(request_fit_stored_batch(run, &stored, run->comm->size, run));
-        TALLY_TRY(plan_apply(run, &in->facts, NULL));
+        TALLY_TRY(request_fit_stored_batch(run->config, &stored, run->comm->size,
+                                           run->config));
+        TALLY_TRY(plan_apply(run->config, &in->facts, NULL));
     }
     if (!has_choice(run) || user_gives_balance(run, description)) return TALLY_OK;
     TALLY_TRY(
         tally_run_set(run, "balance",
                       run->comm->size > 1 && run_can_balance(run) ? "true" : "false"));
-    return plan_apply(run, &in->facts, NULL);
+    return plan_apply(run->config, &in->facts, NULL);
 }

@@ -16,11 +16,11 @@
 #include "base/system/build.h"
 #include "comm/collective/blocking.h"
 #include "comm/job_ranks.h"
+#include "model/pretrained/hub/hub.h"
 #include "parallel/plugin/plugins.h"
+#include "plan/request/names.h"
 #include "run/config/config.h"
-#include "run/config/names.h"
 #include "run/data/files.h"
-#include "run/weights/hub.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -45,7 +45,7 @@ static bool takes_local_steps(const tally_run *run)
 
 static bool is_too_short_for_compressor(const tally_run *run)
 {
-    const recipe r = recipe_of(run, NULL);
+    const recipe r = recipe_of(run->config, NULL);
     const double density = recipe_number(&r, "codec.k");
     /* A table's learning rate is low, and stale gradients lower it further. */
     const bool is_slow = has(run, "csv_columns") && has(run, "update_per_push");
@@ -63,7 +63,7 @@ static bool is_too_short_for_compressor(const tally_run *run)
 static bool has_coarse_scale(const tally_run *run)
 {
     static const double max_threshold = 0.01, max_block = 1024;
-    const recipe r = recipe_of(run, NULL);
+    const recipe r = recipe_of(run->config, NULL);
 
     return r.settings->mode.derives && !has(run, "mix") &&
            (recipe_number(&r, "codec.threshold") > max_threshold ||
@@ -132,7 +132,7 @@ static void check_language_model(const tally_run *run)
 {
     enum { CATCH_UP_STEPS = 750 };
 
-    const recipe r = recipe_of(run, NULL);
+    const recipe r = recipe_of(run->config, NULL);
     const bool has_many_workers = run->workers > MAX_LOCAL_WORKERS;
     const bool ends_early = plan_predicts_tokens(&r) && !run->options->start &&
                             !has(run, "orthogonal_updates") &&

@@ -3,10 +3,11 @@
 #include "run/health/recipe_differences.h"
 
 #include "base/option.h"
+#include "plan/plan.h"
 #include "plan/recipe/recipe.h"
-#include "run/config/names.h"
+#include "plan/request/names.h"
+#include "run/config/config.h"
 #include "run/internals.h"
-#include "run/plan/plan.h"
 
 #include <jansson.h>
 #include <string.h>
@@ -81,7 +82,7 @@ void run_print_recipe_differences(FILE *to, const tally_run *run)
 
     if (!run->config || !plan_is_new(run->config)) return;
     if (!tally_config_copy(&request, run, NULL) && remove_method(request.config) &&
-        !plan_compute(&request, &run_internals_of(run)->facts, NULL, &plain))
+        !run_plan_compute(&request, &run_internals_of(run)->facts, NULL, &plain))
         for (const tally_option *o = tally_config_about.options; o->name; o++)
             if (tally_config_field_is_of(o->name, recipe_options))
                 compare_option(&d, run, &plain, o->name);

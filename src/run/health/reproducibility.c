@@ -4,8 +4,8 @@
 
 #include "kernels/gemm/gemm.h"
 #include "kernels/machine/reproducible.h"
-#include "run/auto/options.h"
-#include "run/config/precedence.h"
+#include "plan/method/auto_options.h"
+#include "plan/request/settings.h"
 #include "run/elastic/supervision.h"
 #include "run/internals.h"
 #include "train/common/observer.h"
@@ -52,7 +52,7 @@ static const char *find_exclusion(const tally_run *run, char text[MAX_TEXT])
 
         if (c) return describe(c, exclusions[i].reason, text);
     }
-    if (auto_is_requested(run) && !run->resume)
+    if (auto_is_requested(run->config) && !run->resume)
         return "--strategy auto: its choice follows timings";
     return NULL;
 }

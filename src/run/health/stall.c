@@ -91,7 +91,7 @@ bool tally_stall_has_default_timeout(const tally_run *run, const tally_config *o
         strtod(tally_options_find(&tally_config_about, "timeout")->initial, NULL);
 
     return o->timeout >= initial && o->timeout <= initial &&
-           !request_overrides(run, "timeout");
+           !request_overrides(run->config, "timeout");
 }
 
 bool tally_stall_close(stall_monitor *m)

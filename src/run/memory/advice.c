@@ -10,8 +10,8 @@
 #include "base/declaration.h"
 #include "base/digits.h"
 #include "base/text.h"
-#include "run/config/advice/remedy.h"
-#include "run/config/micro_batches.h"
+#include "plan/method/micro_batches.h"
+#include "plan/method/remedy.h"
 #include "run/setup/batch_norm.h"
 #include "train/trainer.h"
 
@@ -148,7 +148,7 @@ static tally_status find_split(const memory_job *job, double budget, bool may_sp
 /* ---- options that allow a split ---- */
 
 typedef struct adapted {
-    tally_run given, changed;
+    settings given, changed;
     tally_remedy remedy;
     const char *flags; /* the replacements, " --flag value" each; "": none */
 } adapted;
@@ -160,23 +160,24 @@ static bool adapt(const tally_config *o, const char *flags, adapted *a)
 
     snprintf(a->remedy.added, sizeof a->remedy.added, "%s", flags);
     a->flags = a->remedy.added + strlen(flags);
-    return options && !tally_config_from(&a->given, TALLY_FROM_MANIFEST, NULL) &&
-           !tally_config_take(&a->given, options, NULL) &&
-           tally_remedy_complete(&a->remedy, &a->given, 2) &&
+    return options &&
+           !tally_settings_take(&a->given, TALLY_FROM_MANIFEST, options, NULL) &&
+           tally_remedy_complete(&a->remedy, &a->given,
+                                 (tally_facts){.several_ranks = true}) &&
            !tally_remedy_apply(&a->remedy, &a->given, &a->changed);
 }
 
 static void close_adapted(adapted *a)
 {
-    tally_config_close(&a->changed);
-    tally_config_close(&a->given);
+    tally_settings_close(&a->changed);
+    tally_settings_close(&a->given);
 }
 
 static memory_job with_replacements(memory_job job, const adapted *a)
 {
     const tally_config given = job.options;
 
-    job.options = *a->changed.options;
+    job.options = *a->changed.resolved;
     job.options.pipeline = given.pipeline;
     job.options.recompute = given.recompute;
     job.options.batch = given.batch;

@@ -1,6 +1,6 @@
 /* facts.c — gathers the facts of a plan from a run. */
 
-#include "run/plan/facts.h"
+#include "plan/facts.h"
 
 #include "comm/transport/mpi/launcher.h"
 #include "data/graph/graph.h"
@@ -9,6 +9,7 @@
 #include "data/tabular/blocks/dense_table.h"
 #include "model/net.h"
 #include "plan/recipe/sparse.h"
+#include "run/plan/facts.h"
 #include "run/setup/batch_norm.h"
 #include "run/setup/transfer.h"
 #include "train/common/learner/batch_statistics.h"
@@ -32,7 +33,7 @@ static void describe_sample(const tally_net *net, model_facts *model)
 
 static model_facts describe_model(const tally_run *run, const plan_facts *facts)
 {
-    const recipe job = recipe_of(run, facts);
+    const recipe job = recipe_of(run->config, facts);
     char spec[TALLY_SPEC_MOST];
     tally_layout weights = {0}, buffers = {0};
     tally_net net = {.layout = &weights, .kept = &buffers};
@@ -84,7 +85,7 @@ static double count_held_out(const tally_run *run)
 /* The test split begins where the training tokens end. */
 static double count_tokens(const tally_run *run)
 {
-    const recipe r = recipe_of(run, NULL);
+    const recipe r = recipe_of(run->config, NULL);
     const tally_sequences *q = tally_sequences_of(&run->source);
 
     if (q) return (double)q->of[TALLY_TEST].first / (double)run->source.train_count;
@@ -106,7 +107,7 @@ static double count_columns(const tally_source *s)
 /* All ranks must see the same rows, on a known scale. */
 static bool uses_ridge(const tally_run *run)
 {
-    const recipe r = recipe_of(run, NULL);
+    const recipe r = recipe_of(run->config, NULL);
 
     return r.settings->request.has_full_plan && run->options->recipe != RECIPE_FIXED &&
            !run->like && r.has[CAP_csv_columns] && !r.has[CAP_unscaled_features] &&

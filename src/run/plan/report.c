@@ -8,7 +8,7 @@
 #include "data/json.h"
 #include "plan/corrections/admm_layout.h"
 #include "plan/recipe/scaling.h"
-#include "run/config/precedence.h"
+#include "plan/request/settings.h"
 #include "run/internals.h"
 #include "run/setup/batch_norm.h"
 #include "train/common/observer.h"
@@ -18,7 +18,7 @@
 
 static void warn_of_dropout(const tally_run *run)
 {
-    const recipe r = recipe_of(run, NULL);
+    const recipe r = recipe_of(run->config, NULL);
 
     if (r.has[CAP_pair_loss] && (recipe_number(&r, "adapter.dropout") > 0 ||
                                  recipe_number(&r, "model.dropout") > 0))
@@ -59,7 +59,7 @@ static void warn_of_small_model(const tally_run *run, const recipe *r)
 
 static void warn_of_size(const tally_run *run)
 {
-    const recipe r = recipe_of(run, &run_internals_of(run)->facts);
+    const recipe r = recipe_of(run->config, &run_internals_of(run)->facts);
     const double samples =
         (double)run->steps * (double)run->sampler.batch * run->workers;
 
@@ -89,7 +89,7 @@ static void warn_of_kept_seed(const tally_run *run)
 
 static admm_layout_job admm_job_of(const tally_run *run)
 {
-    const recipe r = recipe_of(run, &run_internals_of(run)->facts);
+    const recipe r = recipe_of(run->config, &run_internals_of(run)->facts);
     admm_layout_job job = plan_admm_job(&r);
 
     job.keys = run->trainer_options; /* with the derived ones */
@@ -105,7 +105,7 @@ static bool is_pdadmm(const tally_run *run)
 
 static bool could_quantize(const tally_run *run)
 {
-    const recipe r = recipe_of(run, NULL);
+    const recipe r = recipe_of(run->config, NULL);
     const admm_layout_job job = admm_job_of(run);
 
     return !recipe_given(&r, "trainer.quantize").at &&

@@ -2,22 +2,59 @@
 
 #include "run/plan/request.h"
 
+#include "plan/method/micro_batches.h"
+#include "plan/plan.h"
+#include "plan/resume/flags.h"
 #include "run/checkpoint/description.h"
-#include "run/config/micro_batches.h"
+#include "run/config/config.h"
 #include "run/footprint.h"
-#include "run/plan/inheritance.h"
-#include "run/plan/plan.h"
 
 tally_status request_prepare(tally_run *request)
 {
-    TALLY_TRY(request_keep_flags(request));
-    if (!tally_config_says(request, "recipe"))
-        TALLY_TRY(tally_run_set(request, "recipe", "auto"));
-    settings *s = request->config;
+    json_auto_t *description = NULL;
 
-    s->request = (request_kind){.has_full_plan = true, .derives_precision = true};
-    TALLY_TRY(request_inherit(request));
-    return plan_resolve(request);
+    TALLY_TRY(run_open_settings(request));
+    const setting *start = tally_settings_winner(request->config, "start");
+
+    if (start) TALLY_TRY(tally_description_find(&description, start->value));
+    return run_show_options(request, plan_prepare(request->config, description));
+}
+
+/* 0 for weights that are gone, or that belong to no run. */
+static uint64_t run_at(const char *path)
+{
+    json_auto_t *description = NULL;
+
+    if (tally_description_find(&description, path)) tally_error_clear();
+    return tally_description_run(description);
+}
+
+/* The initial weights may have moved. */
+static tally_status check_start(const settings *s)
+{
+    const setting *given = tally_settings_winner(s, "start");
+    const char *stored = tally_settings_stored(s, "start");
+
+    if (!given || given->origin == TALLY_FROM_MANIFEST) return TALLY_OK;
+    if (stored) {
+        const uint64_t before = run_at(stored), now = run_at(given->value);
+
+        if (!before || !now || before == now) return TALLY_OK;
+    }
+    return TALLY_FAIL(
+        MISMATCH,
+        "a resumed run continues from its own weights, and did not start from %s; remove either --init-from or --resume",
+        given->value);
+}
+
+tally_status request_prepare_resumed(tally_run *request, const char *folder,
+                                     const json_t *description)
+{
+    TALLY_TRY(run_open_settings(request));
+    TALLY_TRY(run_show_options(request,
+                               resume_command(request->config, folder, description)));
+    TALLY_TRY(check_start(request->config));
+    return ignored_flags_refuse(request->config, folder, description);
 }
 
 bool request_gives_optimizer_or_rate(const tally_run *request)
@@ -36,7 +73,7 @@ tally_status request_prepare_program(tally_run *run)
 
     if (!s || !tally_settings_has_auto_recipe(s) || s->request.has_full_plan ||
         s->request.is_copy || run->objective)
-        return plan_resolve(run);
+        return run_plan_resolve(run);
     if (!run->resume) {
         TALLY_TRY(request_prepare(run));
         ((settings *)run->config)->request.keeps_tensors = true;
@@ -44,8 +81,10 @@ tally_status request_prepare_program(tally_run *run)
     }
     TALLY_TRY(tally_description_find(&description, run->resume));
     return json_object_get(description, "flags")
-               ? request_resume_program(run, description)
-               : plan_resolve(run);
+               ? run_show_options(run,
+                                  request_resume_program(run->config, run->resume,
+                                                         description, run->comm->size))
+               : run_plan_resolve(run);
 }
 
 tally_status request_hand_over(const tally_run *request, tally_run *run,
@@ -53,6 +92,7 @@ tally_status request_hand_over(const tally_run *request, tally_run *run,
 {
     TALLY_TRY(tally_config_copy(run, request, wants));
     tally_footprint_allow(run);
-    tally_micro_batches_inherit(run, request);
+    run_settings(run)->inherits_micro_batches =
+        tally_micro_batches_are_default(request->config);
     return TALLY_OK;
 }

@@ -12,7 +12,7 @@
 #include "base/option.h"
 #include "base/system/directory.h"
 #include "comm/collective/butterfly/merge.h"
-#include "run/config/precedence.h"
+#include "plan/request/settings.h"
 
 #include <errno.h>
 #include <libgen.h>

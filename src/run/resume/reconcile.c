@@ -24,6 +24,7 @@
 #include "comm/collective/reduce.h"
 #include "comm/monitor/watch.h"
 #include "comm/tags.h"
+#include "plan/request/settings.h"
 #include "run/checkpoint/description.h"
 #include "run/checkpoint/rewind/location.h"
 #include "run/checkpoint/rewind/rewind.h"

@@ -3,8 +3,8 @@
 #ifndef TALLY_RUN_RESUME_RESET_H
 #define TALLY_RUN_RESUME_RESET_H
 
+#include "plan/resume/changes.h"
 #include "run/checkpoint/folder.h"
-#include "run/resume/changes.h"
 
 /* In a description: tally_learner.optimizer_start. */
 #define OPTIMIZER_START_KEY "optimizer_start"

@@ -13,9 +13,7 @@
 #include "data/sequences.h"
 #include "model/layer/norm.h"
 #include "model/net.h"
-#include "parallel/codec/summary.h"
-#include "parallel/partition/shards.h"
-#include "run/config/precedence.h"
+#include "plan/request/settings.h"
 #include "train/common/learner/batch_statistics.h"
 #include "train/common/observer.h"
 #include "train/research/task/task.h"
@@ -23,32 +21,12 @@
 
 #include <stdio.h>
 
-enum { MIN_VALUES_WITHOUT_WARNING = 4, PREFERRED_VALUES = 8 };
-
 /* The layer with the fewest values per channel. */
 typedef struct narrowest_layer {
     uint64_t values; /* for each sample of a rank's micro-batch; 0: there is no layer */
     char name[TALLY_NAME_MOST];
     bool any_shares; /* some layer of the model shares its statistics */
 } narrowest_layer;
-
-/* Such an estimator keeps the gradient of each sample, and computes it separately. */
-static bool takes_single_samples(const tally_config *o)
-{
-    const tally_estimator_ops *estimator =
-        (const void *)tally_spec_member(&tally_estimator_family, o->estimator);
-
-    return estimator && estimator->traits & TALLY_OWNS_ROWS;
-}
-
-bool batch_norm_method_shares(const tally_config *o)
-{
-    const tally_mix_ops *mix =
-        (const void *)tally_spec_member(&tally_mix_family, o->mix);
-
-    return !(mix && mix->apart) && tally_config_is_default("task", o->task) &&
-           !takes_single_samples(o) && o->batch_norm != BATCH_NORM_LOCAL;
-}
 
 static uint64_t count_sharing_replicas(const tally_run *run)
 {
@@ -59,17 +37,10 @@ static uint64_t count_sharing_replicas(const tally_run *run)
     return shares ? (uint64_t)run->workers : 1;
 }
 
-/* The samples that a rank passes through the model at once. */
-static uint64_t samples_of(const tally_config *o, uint64_t rows, uint64_t workers)
-{
-    return takes_single_samples(o)
-               ? 1
-               : tally_min(o->batch, (rows + workers - 1) / workers);
-}
-
 static uint64_t count_samples(const tally_run *run)
 {
-    return samples_of(run->options, run->source.train_count, (uint64_t)run->workers);
+    return batch_norm_samples(run->options, run->source.train_count,
+                              (uint64_t)run->workers);
 }
 
 /* Elsewhere --batch-size counts tasks or packed sequences, or --model is not trained. */
@@ -133,16 +104,6 @@ uint64_t run_batch_norm_min_batch(const char *model, const tally_source *source)
     return values ? (MIN_VALUES_WITHOUT_WARNING + values - 1) / values : 1;
 }
 
-uint64_t run_batch_norm_merged_size(const tally_config *o, uint64_t values)
-{
-    const uint64_t all = o->batch * o->accumulate;
-    uint64_t size = o->batch;
-
-    while (size < all && (size * values < PREFERRED_VALUES || all % size != 0))
-        size++;
-    return size;
-}
-
 uint64_t run_batch_norm_values(const tally_run *run)
 {
     if (!trains_model_on_batches(run)) return 0;
@@ -151,13 +112,6 @@ uint64_t run_batch_norm_values(const tally_run *run)
 }
 
 /* ---- statistics of all ranks, or of each ---- */
-
-bool run_compresses_gradients(const tally_config *o)
-{
-    return tally_spec_provides(&tally_exchange_family, o->exchange,
-                               "own_compression") ||
-           !codec_summarize(o->codec).is_lossless;
-}
 
 bool run_shares_batch_statistics(const tally_run *run)
 {
@@ -171,17 +125,6 @@ batch_norm_facts run_batch_norm_facts(const tally_run *run)
     const narrowest_layer l = narrowest_of(run->options->model, &run->source, 1);
 
     return (batch_norm_facts){l.values, l.any_shares};
-}
-
-/* The links have no say, so that a run gives the same weights on any network.  The statistics of
- * a shard are not those of the data. */
-bool batch_norm_may_be_local(const tally_config *o, const batch_norm_facts *f,
-                             uint64_t rows, int workers)
-{
-    const uint64_t samples = samples_of(o, rows, (uint64_t)workers);
-
-    return !tally_spec_provides(&tally_shards_family, o->shards, "owned_samples") &&
-           samples >= 2 && f->values * samples >= MIN_VALUES_WITHOUT_WARNING;
 }
 
 bool run_batch_norm_is_local(const tally_run *run, bool compresses)
@@ -215,9 +158,9 @@ static void advise(const tally_run *run, const narrowest_layer *l, char *text,
                    size_t capacity)
 {
     const tally_config *o = run->options;
-    const uint64_t size = run_batch_norm_merged_size(o, l->values);
+    const uint64_t size = batch_norm_merged_size(o, l->values);
 
-    if (takes_single_samples(o))
+    if (batch_norm_takes_single_samples(o))
         snprintf(text, capacity, "use --estimator svrg --batch-size %llu",
                  (unsigned long long)tally_max(o->batch, PREFERRED_VALUES));
     else if (count_samples(run) < o->batch)

@@ -5,27 +5,16 @@
 
 #include "tally/run.h"
 
-#include "run/plan/facts.h"
+#include "plan/facts.h"
+#include "plan/recipe/batch_norm.h"
 
 /* What the plan needs to know about batch normalization, for a run whose source is open.
  * Local. */
 batch_norm_facts run_batch_norm_facts(const tally_run *run);
 
-/* Whether the replicas of a synchronous trainer can share their statistics under these options. */
-bool batch_norm_method_shares(const tally_config *o);
-
-/* Whether the statistics of one rank's micro-batch are good enough to train with. */
-bool batch_norm_may_be_local(const tally_config *o, const batch_norm_facts *f,
-                             uint64_t rows, int workers);
-
 /* Once the source is open: the fewest values per channel that a layer normalizes for each sample
  * of a rank's micro-batch; 0 without batch normalization.  Local. */
 uint64_t run_batch_norm_values(const tally_run *run);
-
-/* The smallest micro-batch with enough of them that divides a rank's batch; or all of that batch. */
-uint64_t run_batch_norm_merged_size(const tally_config *o, uint64_t values);
-
-bool run_compresses_gradients(const tally_config *o);
 
 /* Whether each rank of synchronous training would use its own statistics, with an exchange that
  * compresses the gradients or with one that does not.  Local, as is the next one. */

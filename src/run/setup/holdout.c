@@ -81,7 +81,7 @@ tally_status run_size_holdout(tally_run *run)
 tally_status run_check_early_stop(const tally_run *run)
 {
     if (!run->options->early_stop || run->sampler.validate_count || run->like ||
-        !request_overrides(run, "early_stop"))
+        !request_overrides(run->config, "early_stop"))
         return TALLY_OK;
     if (run->resume || !run->f->source ||
         run_internals_of(run)->facts.order.fixes_holdout)

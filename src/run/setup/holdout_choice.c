@@ -12,9 +12,9 @@
 #include "comm/collective/butterfly/merge.h"
 #include "data/holdout.h"
 #include "data/json.h"
+#include "plan/request/stored_source.h"
 #include "run/checkpoint/description.h"
 #include "run/config/config.h"
-#include "run/data/stored_source.h"
 #include "run/plan/request.h"
 #include "run/setup/setup.h"
 
@@ -71,7 +71,7 @@ static tally_status inherit(tally_run *run, tally_saved_schema *earlier,
 
     TALLY_TRY(tally_holdout_parse(stored, &before));
     TALLY_TRY(tally_holdout_parse(run->options->holdout, &size));
-    if (!request_overrides(run, "validate")) size = (double)NAN;
+    if (!request_overrides(run->config, "validate")) size = (double)NAN;
     if (run->source.validate_count && !(size > 0))
         return check_split_keys(run, stored_option(description, "data"));
     earlier->shares_holdout = before > 0 && (size > 0 || isnan(size));

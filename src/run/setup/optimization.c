@@ -8,9 +8,9 @@
 #include "optim/optimizer/rule.h"
 #include "optim/prox/prox.h"
 #include "optim/schedule/schedule.h"
+#include "plan/method/derived.h"
 #include "run/balance/global_batch.h"
 #include "run/config/config.h"
-#include "run/config/derived.h"
 #include "run/footprint.h"
 #include "run/internals.h"
 #include "run/rows/sharded_table.h"
@@ -135,7 +135,7 @@ static tally_status open_length(tally_run *run, char rule[TALLY_SPEC_MOST])
 {
     TALLY_TRY(count_steps(run));
     if (!tally_derived_find(run->config, "warmup"))
-        tally_config_fit_warmup(run, run->steps);
+        tally_settings_fit_warmup(run->config, run->steps);
     return run_optimizer_spec(run, rule);
 }
 

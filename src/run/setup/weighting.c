@@ -5,7 +5,7 @@
 #include "comm/collective/records/fold.h"
 #include "data/sequences.h"
 #include "data/shards.h"
-#include "run/config/precedence.h"
+#include "plan/request/settings.h"
 #include "run/internals.h"
 #include "run/training/subset.h"
 #include "train/common/balance/token_balance.h"

@@ -8,8 +8,8 @@
 void cycles_resume(tally_run *run)
 {
     if (!state_of(run)->count) return;
-    if (get(run, LIMIT) != limit_of(run) || request_overrides(run, "epochs") ||
-        request_overrides(run, "steps"))
+    if (get(run, LIMIT) != limit_of(run) || request_overrides(run->config, "epochs") ||
+        request_overrides(run->config, "steps"))
         set(run, LIMIT, 0);
     else if (get(run, LAST_STEP))
         run->steps = get(run, LAST_STEP);

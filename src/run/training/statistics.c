@@ -22,7 +22,7 @@
 #include "kernels/random/random.h"
 #include "model/buffers.h"
 #include "model/net.h"
-#include "run/config/precedence.h"
+#include "plan/request/settings.h"
 #include "run/internals.h"
 #include "run/rows/sharded_table.h"
 #include "run/setup/batch_norm.h"

@@ -6,11 +6,11 @@
 #include "data/text/text.h"
 #include "model/model.h"
 #include "model/net.h"
+#include "model/pretrained/hub/adapter_folder.h"
+#include "model/pretrained/hub/hub.h"
 #include "model/pretrained/pretrained.h"
+#include "model/weights/model_links.h"
 #include "run/config/config.h"
-#include "run/resume/model_links.h"
-#include "run/weights/adapter_folder.h"
-#include "run/weights/hub.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -11,9 +11,9 @@
 #include "base/text.h"
 #include "data/json.h"
 #include "model/model.h"
+#include "model/pretrained/hub/hub.h"
+#include "model/weights/model_links.h"
 #include "run/checkpoint/rewind/rewind.h"
-#include "run/resume/model_links.h"
-#include "run/weights/hub.h"
 
 #include <string.h>
 #include <unistd.h>

@@ -6,10 +6,10 @@
 #include "tools/bench/candidate.h"
 
 #include "plan/corrections/admm_layout.h"
+#include "plan/method/validation.h"
+#include "plan/plan.h"
 #include "run/config/config.h"
-#include "run/config/validation.h"
 #include "run/internals.h"
-#include "run/plan/plan.h"
 #include "run/plan/request.h"
 #include "tools/bench/compare.h"
 #include "tools/bench/rounds.h"
@@ -28,7 +28,7 @@ static tally_status skip_growth(tally_run *run)
         tally_config_says(run, "trainer.grow"))
         return TALLY_OK;
     TALLY_TRY(tally_run_set(run, "trainer.grow", "none"));
-    return plan_resolve(run);
+    return run_plan_resolve(run);
 }
 
 static tally_status resolve(bench_candidate *x, bool has_target)
@@ -117,7 +117,7 @@ static tally_status set_count(tally_run *run, const char *name, uint64_t count)
 static tally_status quantize_admm(const tally_run *given, const tally_comm *c,
                                   tally_run *run)
 {
-    const recipe r = recipe_of(given, NULL);
+    const recipe r = recipe_of(given->config, NULL);
 
     if (c->nodes > 1 || c->size == 1 || !plan_has_admm_recipe(&r) ||
         recipe_given(&r, "trainer.quantize").at || recipe_uses(&r, "trainer.check") ||

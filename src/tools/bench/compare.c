@@ -6,7 +6,7 @@
 
 #include "base/declaration.h"
 #include "base/option.h"
-#include "run/config/names.h"
+#include "plan/request/names.h"
 #include "tools/bench/bench.h"
 
 #include <stdio.h>

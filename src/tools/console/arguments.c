@@ -16,10 +16,10 @@
 #include "base/status.h"
 #include "base/text.h"
 #include "data/io/stream.h"
+#include "plan/request/names.h"
+#include "plan/request/settings.h"
 #include "run/checkpoint/rewind/outputs.h"
 #include "run/config/config.h"
-#include "run/config/names.h"
-#include "run/config/precedence.h"
 #include "tools/console/plugin/flag.h"
 #include "tools/console/run_file/file_value.h"
 
@@ -45,22 +45,26 @@ typedef struct reader {
 } reader;
 
 /* Of a flag that is given again the last counts; samples may be changed in several ways,
- * and several things be measured, so that --augment and --probe add to themselves. */
-static tally_status set(tally_run *run, const char *name, const char *value)
+ * and several things be measured, so that --augment and --probe add to themselves.
+ * where: the line of a run file; NULL: the command line. */
+static tally_status set(tally_run *run, const char *where, const char *name,
+                        const char *value)
 {
-    const settings *s = run->config;
+    TALLY_TRY(run_open_settings(run));
+    settings *s = run->config;
+    const tally_origin origin = where ? TALLY_FROM_FILE : TALLY_FROM_COMMAND;
     bool adds = strcmp(name, "augment") == 0 || strcmp(name, "probe") == 0;
-    const setting *before = s && adds ? tally_settings_winner(s, name) : NULL;
+    const setting *before = adds ? tally_settings_winner(s, name) : NULL;
     char both[TALLY_SPEC_MOST];
 
-    if (!before || before->origin != s->origin || strcmp(before->value, "none") == 0 ||
+    if (!before || before->origin != origin || strcmp(before->value, "none") == 0 ||
         strcmp(value, "none") == 0)
-        return tally_run_set(run, name, value);
+        return tally_settings_set_from(s, origin, where, name, value);
     int length = snprintf(both, sizeof both, "%s+%s", before->value, value);
     if (length >= (int)sizeof both)
         return TALLY_FAIL(OPTION, "--%s has more than %zu characters", name,
                           sizeof both - 1);
-    return tally_run_set(run, name, both);
+    return tally_settings_set_from(s, origin, where, name, both);
 }
 
 static char *trim(char *text)
@@ -109,11 +113,11 @@ static tally_status set_pair(reader *r, const char *name, const char *text)
             OPTION,
             "%s: run files have no sections such as [%s]: write optimizer.beta = 0.9 for an option of the optimizer",
             where, r->section);
-    TALLY_TRY(tally_config_from(r->run, TALLY_FROM_FILE, where));
+
     if (tally_file_value_parse(text, &value))
         return TALLY_FAIL(OPTION, "%s: %s", where, tally_error_sentence());
     if (note_deleted_keys(r, tally_strbuf_text(&value).at)) return TALLY_OK;
-    return set(r->run, name, tally_strbuf_text(&value).at);
+    return set(r->run, where, name, tally_strbuf_text(&value).at);
 }
 
 static bool is_derived(reader *r, const char *line)
@@ -187,7 +191,7 @@ static tally_status read_pairs(reader *r, const char *bytes, size_t n)
     if (r->is_refused)
         return TALLY_FAIL(OPTION, "%s has deleted options, so remove them: %s", r->path,
                           r->deleted + 2);
-    return tally_config_from(r->run, TALLY_FROM_COMMAND, NULL);
+    return TALLY_OK;
 }
 
 static tally_status read_file(const char *path, cli_run_file *kept, tally_run *run)
@@ -405,7 +409,7 @@ static tally_status read_option(const cli_grammar *g, int count, char *const *wo
                                   name);
     const char *value = option_value(name, strchr(word, '='), count, words, at);
 
-    return value ? set(run, name, value)
+    return value ? set(run, NULL, name, value)
                  : TALLY_FAIL(OPTION, "--%s needs a value", name);
 }
 

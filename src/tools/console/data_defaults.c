@@ -6,9 +6,10 @@
 
 #include "base/aliases.h"
 #include "base/option.h"
-#include "run/config/names.h"
-#include "run/config/precedence.h"
-#include "run/plan/describe.h"
+#include "plan/request/names.h"
+#include "plan/request/settings.h"
+#include "plan/store/describe.h"
+#include "run/config/config.h"
 #include "run/plan/request.h"
 
 #include <string.h>
@@ -56,7 +57,7 @@ static tally_status resolve(tally_run *run, size_t row, json_t **options)
     if (rows[row].model) TALLY_TRY(tally_run_set(run, "model", rows[row].model));
     if (rows[row].adapter) TALLY_TRY(tally_run_set(run, "adapter", rows[row].adapter));
     TALLY_TRY(request_prepare(run));
-    return plan_describe(run, run, false, options);
+    return plan_describe(run->config, run->config, false, options);
 }
 
 /* open: has null for the options that the size of the data decides. */

@@ -6,7 +6,7 @@
 #include "tools/console/help.h"
 
 #include "base/option.h"
-#include "run/config/precedence.h"
+#include "plan/request/settings.h"
 #include "tools/console/data_defaults.h"
 #include "tools/console/words.h"
 

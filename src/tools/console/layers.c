@@ -10,7 +10,7 @@
 #include "data/text/text.h"
 #include "model/model.h"
 #include "model/net.h"
-#include "run/config/names.h"
+#include "plan/request/names.h"
 #include "tools/console/table.h"
 
 #include <stdio.h>

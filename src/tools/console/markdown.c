@@ -11,8 +11,8 @@
 
 #include "base/aliases.h"
 #include "base/declaration.h"
-#include "run/config/precedence.h"
-#include "run/plan/preset.h"
+#include "plan/request/settings.h"
+#include "plan/store/preset.h"
 #include "tools/console/data_defaults.h"
 #include "tools/console/words.h"
 

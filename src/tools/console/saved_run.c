@@ -4,15 +4,15 @@
 
 #include "base/declaration.h"
 #include "base/mirror.h"
+#include "model/pretrained/hub/adapter_folder.h"
+#include "model/pretrained/hub/hub.h"
 #include "model/tuning/tuning.h"
+#include "plan/request/names.h"
+#include "plan/request/settings.h"
 #include "run/checkpoint/description.h"
 #include "run/config/config.h"
-#include "run/config/names.h"
-#include "run/config/precedence.h"
 #include "run/data/loading.h"
 #include "run/setup/setup.h"
-#include "run/weights/adapter_folder.h"
-#include "run/weights/hub.h"
 #include "run/weights/import.h"
 #include "tools/console/words.h"
 
@@ -208,7 +208,7 @@ static tally_status resolve(launch *l)
 {
     TALLY_TRY(find_model(l));
     TALLY_TRY(l->command->resolve(l->command->job, &l->given));
-    TALLY_TRY(tally_config_check_data(&l->given));
+    TALLY_TRY(tally_config_check_data(l->given.config));
     l->options = tally_config_json(l->given.options);
     return l->options ? TALLY_OK : TALLY_FAIL(OPTION, "%s", tally_error_sentence());
 }

@@ -7,7 +7,7 @@
 #include "base/option.h"
 #include "base/printable.h"
 #include "base/text.h"
-#include "run/config/precedence.h"
+#include "plan/request/settings.h"
 
 #include <string.h>
 

@@ -8,10 +8,11 @@
 #include "base/aliases.h"
 #include "base/allocation.h"
 #include "base/text.h"
-#include "run/config/precedence.h"
-#include "run/config/traits.h"
+#include "plan/method/traits.h"
+#include "plan/method/validation.h"
+#include "plan/request/settings.h"
+#include "run/config/config.h"
 #include "run/config/unused.h"
-#include "run/config/validation.h"
 #include "tools/reference/launcher_table.h"
 
 #include <string.h>

@@ -4,7 +4,8 @@
 
 #include "tools/reference/launcher_table.h"
 
-#include "run/config/validation.h"
+#include "plan/method/validation.h"
+#include "run/config/config.h"
 #include "run/elastic/support.h"
 #include "run/plan/request.h"
 

@@ -5,8 +5,8 @@
 #include "tally/run.h"
 
 #include "base/declaration.h"
+#include "plan/method/micro_batches.h"
 #include "run/config/config.h"
-#include "run/config/micro_batches.h"
 
 #include <inttypes.h>
 #include <stdio.h>

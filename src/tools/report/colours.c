@@ -4,7 +4,7 @@
  * larger jobs.  Series of a single strategy differ in color instead.  Each has its own marker. */
 
 #include "base/scalar.h"
-#include "run/config/precedence.h"
+#include "plan/request/settings.h"
 #include "tools/report/page.h"
 
 #include <string.h>

@@ -4,7 +4,7 @@
  * components say which of them were read.  No file of the run is opened for that. */
 
 #include "base/spec/pairs.h"
-#include "run/config/names.h"
+#include "plan/request/names.h"
 #include "run/config/unused.h"
 #include "tools/report/folder.h"
 

@@ -3,12 +3,13 @@
  * Settings are stored unresolved, so that a varied optimizer implies its own default
  * learning rate, as on the command line. */
 
+#include "plan/request/settings.h"
+
 #include "base/option.h"
 #include "data/messages/advice.h"
 #include "parallel/plugin/plugins.h"
+#include "plan/request/names.h"
 #include "run/config/config.h"
-#include "run/config/names.h"
-#include "run/config/precedence.h"
 #include "run/plan/request.h"
 #include "tools/tune/tune.h"
 
@@ -65,6 +66,7 @@ tally_status tune_settings_read(tally_run *asked, const json_t *all)
     size_t i;
     json_t *one;
 
+    TALLY_TRY(run_open_settings(asked));
     json_array_foreach(all, i, one)
     {
         int origin = (int)json_integer_value(json_array_get(one, 0));
@@ -74,10 +76,10 @@ tally_status tune_settings_read(tally_run *asked, const json_t *all)
         if (origin < TALLY_FROM_MANIFEST || origin > TALLY_FROM_COMMAND || !name ||
             !value)
             return TALLY_FAIL(FORMAT, "setting %zu is malformed", i + 1);
-        TALLY_TRY(tally_config_from(asked, (tally_origin)origin, NULL));
-        TALLY_TRY(tally_run_set(asked, name, value));
+        TALLY_TRY(tally_settings_set_from(asked->config, (tally_origin)origin, NULL,
+                                          name, value));
     }
-    return tally_config_from(asked, TALLY_FROM_COMMAND, NULL);
+    return TALLY_OK;
 }
 
 /* ---- ranges ---- */

@@ -8,7 +8,7 @@
 
 #include "tally/tally.h"
 
-#include "run/config/names.h"
+#include "plan/request/names.h"
 #include "run/internals.h"
 #include "tools/tune/tune.h"
 

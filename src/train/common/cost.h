@@ -39,8 +39,9 @@ typedef struct cost_job {
     double pass;    /* to read and write all weights */
     /* serve: the time of a parameter server for decoding a whole push and encoding its reply. */
     double serve;
-    double update;   /* of the optimizer, which is part of `compute`; 0: not known */
-    bool is_modeled; /* `compute` follows from run/rates.h too, as in a simulation */
+    double update; /* of the optimizer, which is part of `compute`; 0: not known */
+    bool
+        is_modeled; /* `compute` follows from plan/cost/rates.h too, as in a simulation */
     /* Only for the trainer server: rank 0's speed over the mean speed; 0: the speeds are equal. */
     double first_rank_speed;
     /* Only for the trainers admm and layerwise. */

@@ -21,8 +21,8 @@ static bool has(const char *spec, const char *pair)
 static void set_from(tally_run *run, tally_origin origin, const char *name,
                      const char *value)
 {
-    expect_ok(tally_config_from(run, origin, NULL));
-    expect_ok(tally_run_set(run, name, value));
+    expect_ok(run_open_settings(run));
+    expect_ok(tally_settings_set_from(run->config, origin, NULL, name, value));
 }
 
 Test(config, a_run_without_settings_has_the_defaults)
@@ -326,9 +326,10 @@ Test(config, wrong_keys_are_found_once_the_member_is_known)
 {
     tally_run run = {0};
 
-    expect_ok(tally_config_from(&run, TALLY_FROM_FILE, "run.ini:3"));
-    expect_ok(tally_run_set(&run, "rule.bta2", "0.5"));
-    expect_ok(tally_run_set(&run, "rule", "adam"));
+    expect_ok(run_open_settings(&run));
+    expect_ok(tally_settings_set_from(run.config, TALLY_FROM_FILE, "run.ini:3",
+                                      "rule.bta2", "0.5"));
+    set_from(&run, TALLY_FROM_FILE, "rule", "adam");
     expect_fail(tally_config_resolve(&run), OPTION,
                 "run.ini:3: optimizer adam has no option bta2; did you mean beta2?");
     cr_assert(run.options == NULL);
@@ -339,9 +340,10 @@ Test(config, sentences_begin_with_the_place)
 {
     tally_run run = {0};
 
-    expect_ok(tally_config_from(&run, TALLY_FROM_FILE, "run.ini:3"));
-    expect_fail(tally_run_set(&run, "rate", "x"), OPTION,
-                "run.ini:3: tally train: rate=x is not a number");
+    expect_ok(run_open_settings(&run));
+    expect_fail(
+        tally_settings_set_from(run.config, TALLY_FROM_FILE, "run.ini:3", "rate", "x"),
+        OPTION, "run.ini:3: tally train: rate=x is not a number");
     tally_config_close(&run);
 }
 

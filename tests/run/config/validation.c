@@ -1,10 +1,11 @@
 /* Declarations of members, the conflicts between them, and the defaults that they imply. */
 
-#include "run/config/validation.h"
+#include "plan/method/validation.h"
 
 #include "base/option.h"
-#include "run/config/precedence.h"
-#include "run/config/traits.h"
+#include "plan/method/traits.h"
+#include "plan/request/settings.h"
+#include "run/config/config.h"
 #include "support/expect.h"
 
 #include <stdio.h>

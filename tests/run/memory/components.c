@@ -9,8 +9,8 @@
 #include "comm/nodes.h"
 #include "parallel/buckets/plan.h"
 #include "parallel/exchange/exchange.h"
+#include "plan/plan.h"
 #include "run/config/config.h"
-#include "run/plan/plan.h"
 #include "run/setup/buckets.h"
 #include "support/expect.h"
 
@@ -57,7 +57,7 @@ static tally_status compare(tally_comm *c, void *context)
     TALLY_TRY(tally_run_set(&run, "exchange", r->exchange));
     TALLY_TRY(tally_run_set(&run, "codec", r->codec));
     TALLY_TRY(tally_run_set(&run, "bucket", r->bucket));
-    TALLY_TRY(plan_resolve(&run));
+    TALLY_TRY(run_plan_resolve(&run));
     const memory_job job = {*run.options, .replicas = (size_t)c->size,
                             .ranks = c->size};
 

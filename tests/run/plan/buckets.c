@@ -2,8 +2,8 @@
 
 #include "base/scalar.h"
 #include "parallel/exchange/cost.h"
+#include "plan/plan.h"
 #include "run/config/config.h"
-#include "run/plan/plan.h"
 #include "run/plan/request.h"
 
 #include <criterion/criterion.h>
@@ -36,7 +36,7 @@ static size_t bucket_kib(const char *method, size_t weights, int ranks, int host
 
     must(tally_run_set(&run, "data", "digits"));
     must(request_prepare(&run));
-    must(plan_compute(&run, &facts, method, &plan));
+    must(run_plan_compute(&run, &facts, method, &plan));
     const size_t kib = plan.options->bucket;
 
     tally_config_close(&plan);

@@ -2,9 +2,9 @@
  * is read. */
 
 #include "kernels/random/random.h"
+#include "plan/plan.h"
 #include "plan/recipe/recipe.h"
 #include "run/config/config.h"
-#include "run/plan/plan.h"
 #include "run/plan/request.h"
 #include "support/golden.h"
 
@@ -93,10 +93,10 @@ static outcome plan_of(const request *r)
                            j->is_published ? golden_path(j->model) : j->model));
     if (r->size[STEPS] > 0) must(tally_run_set(&run, "steps", steps));
     must(request_prepare(&run));
-    must(plan_compute(&run, &facts, r->method, &plan));
+    must(run_plan_compute(&run, &facts, r->method, &plan));
     const tally_config *o = plan.options;
     const double batch =
-        (double)(o->batch * o->accumulate) * recipe_of(&plan, &facts).workers;
+        (double)(o->batch * o->accumulate) * recipe_of(plan.config, &facts).workers;
     const outcome result = {batch,
                             o->steps ? (double)o->steps
                                      : (double)o->epochs * ceil(facts.rows / batch),

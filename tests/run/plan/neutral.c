@@ -6,9 +6,10 @@
 #include "tally/exchange.h"
 
 #include "base/option.h"
-#include "run/config/names.h"
-#include "run/config/validation.h"
-#include "run/plan/plan.h"
+#include "plan/method/validation.h"
+#include "plan/plan.h"
+#include "plan/request/names.h"
+#include "run/config/config.h"
 #include "run/plan/request.h"
 
 #include <criterion/criterion.h>
@@ -48,7 +49,7 @@ static bool make_plan(const job *j, const char *method, const char *option,
     must(tally_run_set(&request, "model", j->model));
     if (option) must(tally_run_set(&request, option, value));
     if (request_prepare(&request)) tally_error_clear(); /* it may need the method */
-    const bool is_valid = !plan_compute(&request, &j->facts, method, plan) &&
+    const bool is_valid = !run_plan_compute(&request, &j->facts, method, plan) &&
                           !tally_conflict_find(&((settings *)plan->config)->selection,
                                                &(tally_conflict){0});
 

@@ -4,10 +4,10 @@
  *
  * The output has the form of a dry run's. */
 
+#include "plan/plan.h"
 #include "run/config/config.h"
 #include "run/dry_run.h"
 #include "run/internals.h"
-#include "run/plan/plan.h"
 #include "run/plan/request.h"
 
 #include <stdio.h>
@@ -49,7 +49,7 @@ static tally_status print_plan(tally_comm *c, void *context)
     TALLY_TRY(tally_dry_run_open_data(&run, c));
     const plan_facts facts = scale(j, run_internals_of(&run)->facts);
 
-    TALLY_TRY(plan_compute(&run, &facts, NULL, &plan));
+    TALLY_TRY(run_plan_compute(&run, &facts, NULL, &plan));
     json_auto_t *options = tally_config_json(plan.options);
 
     for (void *at = json_object_iter(options); at;

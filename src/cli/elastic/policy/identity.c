@@ -10,9 +10,9 @@
 #include "base/allocation.h"
 #include "base/option.h"
 #include "cli/elastic/channel.h"
-#include "run/config/names.h"
-#include "run/plan/describe.h"
-#include "run/weights/hub.h"
+#include "model/pretrained/hub/hub.h"
+#include "plan/request/names.h"
+#include "plan/store/describe.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -21,7 +21,7 @@ static tally_status describe(const tally_run *request, json_t **portable)
 {
     json_auto_t *options = NULL;
 
-    TALLY_TRY(plan_describe(request, request, false, &options));
+    TALLY_TRY(plan_describe(request->config, request->config, false, &options));
     json_object_del(options, "out");
     TALLY_SCOPED char *text = json_dumps(options, 0);
 

@@ -4,7 +4,7 @@
 
 #include "base/declaration.h"
 #include "base/scalar.h"
-#include "run/auto/options.h"
+#include "plan/method/auto_options.h"
 #include "run/config/config.h"
 
 #include <inttypes.h>
@@ -80,7 +80,8 @@ static bool has_cheap_ranks(const elastic_job *job)
 {
     const tally_config *o = job->settings.options;
 
-    return job->rank_unit == 1 && !o->zero && !auto_is_requested(&job->settings) &&
+    return job->rank_unit == 1 && !o->zero &&
+           !auto_is_requested(job->settings.config) &&
            tally_spec_provides(&tally_trainer_family, o->trainer, "synchronous") &&
            tally_config_is_default("mix", o->mix) &&
            tally_config_is_default("exchange", o->exchange) &&

@@ -9,15 +9,16 @@
 #include "data/graph/graph.h"
 #include "data/io/file_name.h"
 #include "data/json.h"
+#include "model/pretrained/hub/adapter_folder.h"
+#include "model/pretrained/hub/hub.h"
+#include "plan/plan.h"
+#include "plan/request/names.h"
+#include "plan/request/settings.h"
 #include "run/checkpoint/description.h"
 #include "run/checkpoint/rewind/location.h"
-#include "run/config/names.h"
-#include "run/config/precedence.h"
-#include "run/plan/plan.h"
+#include "run/config/config.h"
 #include "run/plan/request.h"
 #include "run/resume/first_start.h"
-#include "run/weights/adapter_folder.h"
-#include "run/weights/hub.h"
 #include "tools/console/arguments.h"
 #include "tools/console/plugin/flag.h"
 #include "tools/tune/tune.h"
@@ -232,7 +233,7 @@ static tally_status resolve_resumed_search(sync_inputs *in)
     in->run = (tally_run){0};
     TALLY_TRY(plugins_explain(
         tune_settings_read(&in->run, json_object_get(record, "settings")), record));
-    return plan_resolve(&in->run);
+    return run_plan_resolve(&in->run);
 }
 
 static tally_status resolve(sync_inputs *in)

@@ -5,8 +5,8 @@
 #include "cli/sync/files/run_state.h"
 #include "data/io/file_name.h"
 #include "parallel/partition/shards.h"
-#include "run/config/names.h"
-#include "run/config/precedence.h"
+#include "plan/request/names.h"
+#include "plan/request/settings.h"
 
 #include <fnmatch.h>
 #include <string.h>

@@ -7,9 +7,9 @@
 #include "data/io/file_name.h"
 #include "data/json.h"
 #include "parallel/plugin/plugins.h"
+#include "plan/resume/stored_paths.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/rewind/location.h"
-#include "run/resume/stored_paths.h"
 
 #include <fnmatch.h>
 #include <fts.h>

@@ -7,15 +7,16 @@
 #include "base/system/directory.h"
 #include "data/json.h"
 #include "data/messages/advice.h"
+#include "plan/request/names.h"
+#include "plan/request/settings.h"
+#include "plan/resume/resume.h"
+#include "plan/resume/stored_paths.h"
 #include "run/checkpoint/checked_json.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/description.h"
 #include "run/checkpoint/rewind/location.h"
 #include "run/checkpoint/rewind/rewind.h"
-#include "run/config/names.h"
-#include "run/config/precedence.h"
 #include "run/elastic/supervision.h"
-#include "run/resume/stored_paths.h"
 
 #include <errno.h>
 #include <stdlib.h>

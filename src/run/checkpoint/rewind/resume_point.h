@@ -16,9 +16,6 @@
 
 #include <jansson.h>
 
-/* A scheduler or a launcher may give these other values when it repeats a command. */
-#define PLACEMENT_OPTIONS "out comm trace threads ranks timeout patience"
-
 typedef struct resume_point {
     char folder[TALLY_PATH_MOST];     /* in which the run continues */
     char checkpoint[TALLY_PATH_MOST]; /* to go back to, which may be missing; or "" */

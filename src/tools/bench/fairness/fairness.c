@@ -6,8 +6,9 @@
 
 #include "tools/bench/fairness/fairness.h"
 
-#include "run/config/names.h"
-#include "run/plan/plan.h"
+#include "plan/plan.h"
+#include "plan/request/names.h"
+#include "run/config/config.h"
 #include "tools/bench/scaling/subset.h"
 #include "tools/console/sizes.h"
 #include "tools/tune/tune.h"
@@ -140,7 +141,7 @@ static tally_status adjust(bench_row *row, const bench_recipe *r)
         r && tally_trainer_spec_has(x->given.options->trainer, TALLY_STEPS_BY_RULE)
             ? copy_with_recipe(x, r, to)
             : tally_config_copy(to, &x->given, NULL));
-    return plan_resolve(to);
+    return run_plan_resolve(to);
 }
 
 tally_status bench_row_prepare(bench_row *row, const bench_fairness *f,

@@ -3,7 +3,7 @@
 #include "base/option.h"
 #include "base/text.h"
 #include "parallel/exchange/gather.h"
-#include "run/config/precedence.h"
+#include "plan/request/settings.h"
 #include "run/method.h"
 #include "run/setup/stages.h"
 #include "tools/bench/fairness/fairness.h"

@@ -8,9 +8,10 @@
  * which is the first trial.  Without a validation set, a tenth of the training set is held out. */
 
 #include "base/option.h"
-#include "run/auto/options.h"
-#include "run/config/names.h"
-#include "run/plan/plan.h"
+#include "plan/method/auto_options.h"
+#include "plan/plan.h"
+#include "plan/request/names.h"
+#include "run/config/config.h"
 #include "tools/bench/fairness/fairness.h"
 #include "tools/tune/tune.h"
 #include "train/trainer.h"
@@ -78,7 +79,7 @@ static tally_status keep_choices(tally_run *request, const tally_run *run)
     if (tally_selection_has(&s->selection, "parallel_admm") &&
         run->options->recipe == RECIPE_AUTO && !s->mode.why_fixed)
         return tally_run_set(request, "recipe", "derived");
-    if (!auto_is_requested(request) || tally_config_says(request, "rule") ||
+    if (!auto_is_requested(request->config) || tally_config_says(request, "rule") ||
         !run->rule.ops)
         return TALLY_OK;
     return tally_run_set(request, "rule", run->rule.ops->about.name);
@@ -97,7 +98,7 @@ static tally_status make_plan(tune_plan *plan, const bench_fairness *f,
     TALLY_TRY(tally_config_copy(&plan->asked, request, NULL));
     snprintf(seed, sizeof seed, "%" PRIu64, run->options->seed + f->rounds);
     TALLY_TRY(tally_run_set(&plan->asked, "seed", seed));
-    return plan_resolve(&plan->asked);
+    return run_plan_resolve(&plan->asked);
 }
 
 static tally_status adopt(tally_run *request, const tune_plan *plan,
@@ -109,7 +110,7 @@ static tally_status adopt(tally_run *request, const tune_plan *plan,
         tally_range_print(&plan->ranges[d], best->at[d], value);
         TALLY_TRY(tally_run_set(request, plan->ranges[d].name, value));
     }
-    return plan_resolve(request);
+    return run_plan_resolve(request);
 }
 
 static tally_status record(bench_row *row, const tune_plan *plan,

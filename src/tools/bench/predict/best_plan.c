@@ -3,9 +3,9 @@
 #include "base/digits.h"
 #include "base/status.h"
 #include "base/text.h"
-#include "run/auto/options.h"
+#include "plan/method/auto_options.h"
+#include "plan/request/settings.h"
 #include "run/config/config.h"
-#include "run/config/precedence.h"
 #include "tools/bench/predict/predict.h"
 #include "tools/bench/predict/search.h"
 #include "train/trainer.h"
@@ -23,7 +23,7 @@ static bool leaves_method_open(const tally_run *request)
     char fixed[AUTO_FLAGS_MAX];
 
     return !tally_config_says(request, "strategy") &&
-           !auto_fixed_flags(request, fixed, sizeof fixed);
+           !auto_fixed_flags(request->config, fixed, sizeof fixed);
 }
 
 static tally_status note_time(bench_predictor *b, int ranks)
@@ -64,7 +64,7 @@ void bench_note_best_plan(bench_predictor *b, int ranks)
                                               auto_choice_json(&choice)));
     json_array_append_new(
         b->notes,
-        auto_is_async(&b->job->strategies.request)
+        auto_is_async(b->job->strategies.request.config)
             ? json_sprintf(
                   "%d ranks: the run would choose %s and end in %s s, because %s",
                   ranks, choice.flags, TALLY_DIGITS(choice.expected_seconds, 3),

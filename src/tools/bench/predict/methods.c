@@ -3,10 +3,10 @@
 #include "tools/bench/predict/methods.h"
 
 #include "base/declaration.h"
+#include "plan/method/validation.h"
+#include "plan/plan.h"
+#include "plan/request/names.h"
 #include "run/config/config.h"
-#include "run/config/names.h"
-#include "run/config/validation.h"
-#include "run/plan/plan.h"
 #include "train/trainer.h"
 
 #include <stdlib.h>
@@ -64,7 +64,7 @@ static tally_status add(bench_methods *m, const json_t *options, struct preset p
                                        .is_hierarchical = p.is_hierarchical};
     TALLY_TRY(tally_config_take(run, options, p.option ? bench_methods_share : NULL));
     if (p.option) TALLY_TRY(tally_run_set(run, p.option, p.value ? p.value : p.name));
-    return plan_resolve(run);
+    return run_plan_resolve(run);
 }
 
 /* NULL if the presets cover these options. */
@@ -154,7 +154,7 @@ tally_status bench_method_plan(const bench_methods *m, const bench_method *row,
     tally_status status = bench_method_request(m, row, &request);
 
     *plan = (tally_run){0};
-    if (!status) status = plan_compute(&request, facts, NULL, plan);
+    if (!status) status = run_plan_compute(&request, facts, NULL, plan);
     tally_config_close(&request);
     return status;
 }

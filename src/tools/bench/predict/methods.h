@@ -5,7 +5,7 @@
 
 #include "tally/run.h"
 
-#include "run/plan/facts.h"
+#include "plan/facts.h"
 
 #include <jansson.h>
 

@@ -5,9 +5,9 @@
 
 #include "base/text.h"
 #include "model/graphs.h"
+#include "plan/plan.h"
 #include "run/config/config.h"
 #include "run/memory/plan.h"
-#include "run/plan/plan.h"
 #include "run/step_cost.h"
 #include "run/training/task.h"
 #include "tools/bench/predict/predict.h"
@@ -106,7 +106,7 @@ static tally_status simulate_stages(forecast *f, int ranks, bench_plan *stage)
     facts.max_micro_batch = 0; /* it is that of the whole model on this machine */
     facts.ranks = ranks;
     facts.workers = ranks / (int)f->options.pipeline;
-    TALLY_TRY(plan_compute(&f->b->job->strategies.request, &facts, NULL, &plan));
+    TALLY_TRY(run_plan_compute(&f->b->job->strategies.request, &facts, NULL, &plan));
     o.batch = plan.options->batch;
     o.accumulate = plan.options->accumulate;
     stage->batch = (double)(o.batch * o.accumulate);

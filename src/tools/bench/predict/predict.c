@@ -16,10 +16,10 @@
 #include "comm/transport/sim/sim.h"
 #include "kernels/machine/simulated_team.h"
 #include "kernels/machine/topology.h"
-#include "run/auto/options.h"
+#include "plan/method/auto_options.h"
+#include "plan/request/names.h"
+#include "plan/request/settings.h"
 #include "run/config/config.h"
-#include "run/config/names.h"
-#include "run/config/precedence.h"
 #include "tools/bench/html/html.h"
 #include "tools/console/json.h"
 #include "tools/console/plugin/flag.h"
@@ -273,7 +273,8 @@ static tally_status read_values(void *context, const tally_run *given)
     TALLY_TRY(strategies_job_read(&j->strategies, &j->call, &request));
     TALLY_TRY(describe_measured_run(j));
     TALLY_TRY(bench_request_read(j));
-    if (auto_is_requested(given) && (j->stages > 1 || j->failure_model.between > 0))
+    if (auto_is_requested(given->config) &&
+        (j->stages > 1 || j->failure_model.between > 0))
         return TALLY_FAIL(
             OPTION,
             "--strategy auto is not predicted with --pipeline or --failures; see its choice with tally train --dry-run --comm sim");

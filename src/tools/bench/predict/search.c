@@ -2,7 +2,7 @@
 
 #include "tools/bench/predict/search.h"
 
-#include "run/auto/options.h"
+#include "plan/method/auto_options.h"
 #include "run/config/config.h"
 
 #include <math.h>
@@ -13,7 +13,8 @@ auto_conditions bench_conditions(const bench_plan *p, const tally_run *request,
     auto_conditions c = {.request = request,
                          .facts = p->facts,
                          .job = p->job,
-                         .base = auto_is_async(request) ? AUTO_SERVER : AUTO_EXACT,
+                         .base =
+                             auto_is_async(request->config) ? AUTO_SERVER : AUTO_EXACT,
                          .may_drop_hosts = auto_suits_fewer_hosts(request),
                          .rates = bench_assumed_rates(p),
                          .timings.load = p->work};
@@ -35,12 +36,12 @@ bool bench_searches(const auto_conditions *c)
     __attribute__((cleanup(tally_config_close))) tally_run planned = {0};
     char fixed[AUTO_FLAGS_MAX];
 
-    if (auto_is_async(c->request))
+    if (auto_is_async(c->request->config))
         return c->job.network.ranks > 1 && !c->request->options->reproducible &&
                !auto_options_on(c, auto_count_hosts(c), NULL, &planned) &&
-               auto_knows_server(&planned);
-    return auto_is_requested(c->request) &&
-           !auto_fixed_flags(c->request, fixed, sizeof fixed);
+               auto_knows_server(planned.config);
+    return auto_is_requested(c->request->config) &&
+           !auto_fixed_flags(c->request->config, fixed, sizeof fixed);
 }
 
 /* With new timings for each number of hosts, their noise would change the choice from row to row. */

@@ -18,11 +18,11 @@
 
 #include "base/declaration.h"
 #include "comm/transport/sim/links.h"
+#include "plan/method/validation.h"
+#include "plan/plan.h"
 #include "run/auto/prediction.h"
 #include "run/auto/timing.h"
 #include "run/config/config.h"
-#include "run/config/validation.h"
-#include "run/plan/plan.h"
 #include "run/step_cost.h"
 #include "tools/bench/predict/search.h"
 
@@ -204,7 +204,8 @@ tally_status bench_plan_fix_batch(bench_plan *p, const bench_cluster *c, int ran
     if (p->strong || !p->is_compute_given) return TALLY_OK;
     const plan_facts facts = facts_on(p, c, ranks);
     tally_run plan;
-    const tally_status status = plan_compute(p->methods.request, &facts, NULL, &plan);
+    const tally_status status =
+        run_plan_compute(p->methods.request, &facts, NULL, &plan);
     const double batch =
         status ? p->batch : (double)(plan.options->batch * plan.options->accumulate);
 
@@ -255,7 +256,7 @@ static tally_status predict_strategy(const bench_plan *p, const bench_cluster *c
     __attribute__((cleanup(tally_config_close))) tally_run request = {0}, planned = {0};
 
     TALLY_TRY(bench_method_request(&p->methods, &row, &request));
-    TALLY_TRY(plan_resolve(&request));
+    TALLY_TRY(run_plan_resolve(&request));
     row.run = &request;
     return predict_run(p, c, ranks, &row, &planned, s);
 }

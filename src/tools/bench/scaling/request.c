@@ -2,8 +2,9 @@
 
 #include "tools/bench/scaling/request.h"
 
+#include "plan/request/names.h"
 #include "run/auto/hosts.h"
-#include "run/config/names.h"
+#include "run/config/config.h"
 #include "run/health/reproducibility.h"
 #include "tools/bench/compare.h"
 #include "tools/bench/predict/methods.h"

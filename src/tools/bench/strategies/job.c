@@ -9,10 +9,10 @@
 #include "base/declaration.h"
 #include "base/scalar.h"
 #include "base/text.h"
+#include "plan/plan.h"
+#include "plan/request/names.h"
+#include "plan/request/settings.h"
 #include "run/config/config.h"
-#include "run/config/names.h"
-#include "run/config/precedence.h"
-#include "run/plan/plan.h"
 #include "run/plan/request.h"
 
 #include <math.h>
@@ -78,7 +78,7 @@ tally_status strategies_job_read(strategies_job *j, const bench_call *call,
     TALLY_TRY(tally_config_copy(&j->request, given, NULL));
     if (j->parameter_text) TALLY_TRY(read_parameters(j));
     TALLY_TRY(request_prepare(&j->request));
-    TALLY_TRY(tally_config_check_data(&j->request));
+    TALLY_TRY(tally_config_check_data(j->request.config));
     const setting *strategy = tally_settings_winner(j->request.config, "strategy");
 
     if (strategy)
@@ -126,7 +126,7 @@ tally_status strategies_job_request(const strategies_job *j, const char *name,
                                                                      : NULL));
     if (!tally_config_says(request, "strategy"))
         TALLY_TRY(tally_run_set(request, "strategy", name));
-    TALLY_TRY(plan_resolve(request));
+    TALLY_TRY(run_plan_resolve(request));
     const uint64_t samples = strategies_job_samples(j, request, ranks);
 
     if (!samples) return TALLY_OK;
@@ -134,7 +134,7 @@ tally_status strategies_job_request(const strategies_job *j, const char *name,
     TALLY_TRY(tally_run_set(request, "data.train", text));
     if (takes_all_samples(strategy->trainer) && !request->options->steps)
         TALLY_TRY(tally_run_set(request, "steps", "1000"));
-    return plan_resolve(request);
+    return run_plan_resolve(request);
 }
 
 json_t *strategies_job_options(const strategies_job *j)

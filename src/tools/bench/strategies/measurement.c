@@ -10,13 +10,13 @@
 #include "comm/subset.h"
 #include "comm/transport/sim/sim.h"
 #include "kernels/gemm/gemm.h"
+#include "plan/method/validation.h"
+#include "plan/plan.h"
+#include "plan/request/names.h"
 #include "run/auto/auto.h"
 #include "run/auto/hosts.h"
 #include "run/config/config.h"
-#include "run/config/names.h"
-#include "run/config/validation.h"
 #include "run/method.h"
-#include "run/plan/plan.h"
 #include "run/plan/request.h"
 #include "tools/bench/candidate.h"
 #include "tools/bench/html/html.h"
@@ -190,7 +190,7 @@ static tally_status read_values(void *context, const tally_run *given)
     TALLY_TRY(cli_network_simulate(&j->call.network, request));
     if (cli_network_may_simulate(request) && !j->strategies.bare)
         TALLY_TRY(cli_network_use_cpu_clock(&j->call.network, request));
-    TALLY_TRY(plan_resolve(request));
+    TALLY_TRY(run_plan_resolve(request));
     j->call.comm = request->options->comm;
     return bench_check_steps(request->options);
 }

@@ -8,7 +8,8 @@
 #include "base/declaration.h"
 #include "base/option.h"
 #include "comm/collective/blocking.h"
-#include "run/plan/plan.h"
+#include "plan/plan.h"
+#include "run/config/config.h"
 #include "tools/bench/predict/plan.h"
 #include "train/admm/driver.h"
 #include "train/trainer.h"
@@ -92,7 +93,7 @@ tally_status strategies_nap_set(strategies_nap nap, tally_run *request, bool *is
     TALLY_TRY(tally_run_set(
         request, takes_gradients ? "trainer.nap" : "trainer.nap_flops", value));
     TALLY_TRY(tally_run_set(request, "trainer.flops", "1e18"));
-    return plan_resolve(request);
+    return run_plan_resolve(request);
 }
 
 const char *strategies_nap_failure(strategies_nap nap, bool is_set,

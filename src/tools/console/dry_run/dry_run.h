@@ -5,7 +5,7 @@
 
 #include "tally/run.h"
 
-#include "run/config/micro_batches.h"
+#include "plan/method/micro_batches.h"
 
 /* Everything is borrowed. */
 typedef struct cli_dry_job {

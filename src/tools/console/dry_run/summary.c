@@ -4,9 +4,10 @@
 
 #include "base/option.h"
 #include "base/text.h"
-#include "run/config/derived.h"
-#include "run/config/names.h"
-#include "run/config/precedence.h"
+#include "plan/method/derived.h"
+#include "plan/plan.h"
+#include "plan/request/names.h"
+#include "plan/request/settings.h"
 #include "run/plan/request.h"
 #include "tools/console/arguments.h"
 #include "tools/console/help.h"
@@ -76,18 +77,18 @@ static const char *origin_of(const tally_choice *c, const tally_run *opened,
                              char text[ORIGIN_MAX])
 {
     char flag[TALLY_FLAG_MOST], reasons[DERIVED_REASON_MAX];
-    const char *reason = tally_derived_reason(opened, c->option->name, reasons);
+    const char *reason = tally_derived_reason(opened->config, c->option->name, reasons);
     size_t used = 0;
 
     if (reason && !c->member)
-        return tally_derived_reason(opened, c->option->name, text);
+        return tally_derived_reason(opened->config, c->option->name, text);
     if (c->strategy)
         tally_text_append(text, ORIGIN_MAX, &used, "set by --strategy %s", c->strategy);
     else if (c->implied_by)
         tally_text_append(text, ORIGIN_MAX, &used, "the default for this %s",
                           tally_option_flag(c->implied_by->option->name, flag));
     else if (c->given)
-        return tally_derived_reason(opened, c->option->name, text);
+        return tally_derived_reason(opened->config, c->option->name, text);
     else
         tally_text_append(text, ORIGIN_MAX, &used, "the default");
     if (reason) tally_text_append(text, ORIGIN_MAX, &used, "; %s", reason);
@@ -154,7 +155,7 @@ void cli_summary_print(FILE *to, const tally_run *given, const json_t *options,
             const char *reason = early_reason(given, c);
 
             if (!(is_shown(given, c) ||
-                  (c->read && tally_derived_reason(opened, *names, origin))) ||
+                  (c->read && tally_derived_reason(opened->config, *names, origin))) ||
                 (opened->sourceless && !c->changed))
                 continue;
             if (!value && tally_option_print(c->option, found, text, sizeof text))

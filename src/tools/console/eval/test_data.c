@@ -11,7 +11,8 @@
 #include "base/text.h"
 #include "data/messages/advice.h"
 #include "data/note.h"
-#include "run/config/precedence.h"
+#include "plan/request/settings.h"
+#include "run/config/config.h"
 #include "tools/console/words.h"
 
 #include <stdio.h>

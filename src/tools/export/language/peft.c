@@ -5,11 +5,11 @@
 #include "model/tuning/peft.h"
 
 #include "base/allocation.h"
+#include "model/pretrained/hub/hub.h"
 #include "model/tuning/patterns.h"
 #include "model/tuning/tuning.h"
-#include "run/resume/model_links.h"
+#include "model/weights/model_links.h"
 #include "run/weights/base_model.h"
-#include "run/weights/hub.h"
 #include "run/weights/portable_paths.h"
 #include "tools/export/language/language_model.h"
 

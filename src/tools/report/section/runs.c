@@ -3,8 +3,8 @@
 #include "base/aliases.h"
 #include "base/declaration.h"
 #include "data/messages/advice.h"
+#include "plan/request/settings.h"
 #include "run/config/config.h"
-#include "run/config/precedence.h"
 #include "tools/report/page.h"
 
 #include <string.h>

@@ -10,7 +10,7 @@
  * A step over all rows cannot be compared with a batch, so then the speed-up is that of the whole training.
  * The first step takes many times as long as others, so a run of a few has no speed. */
 
-#include "run/config/micro_batches.h"
+#include "plan/method/micro_batches.h"
 #include "tools/report/page.h"
 #include "tools/report/series/series.h"
 #include "train/trainer.h"

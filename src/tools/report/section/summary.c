@@ -2,7 +2,7 @@
 
 #include "base/declaration.h"
 #include "base/scalar.h"
-#include "run/config/precedence.h"
+#include "plan/request/settings.h"
 #include "run/method.h"
 #include "tools/console/table.h"
 #include "tools/console/words.h"

@@ -6,8 +6,8 @@
 #include "base/aliases.h"
 #include "base/text.h"
 #include "data/json.h"
-#include "run/config/names.h"
-#include "run/config/precedence.h"
+#include "plan/request/names.h"
+#include "plan/request/settings.h"
 #include "tools/report/page.h"
 #include "tools/report/series/series.h"
 

@@ -4,7 +4,7 @@
 #include "tools/report/series/series.h"
 
 #include "data/json.h"
-#include "run/config/names.h"
+#include "plan/request/names.h"
 #include "tools/report/annotations.h"
 #include "tools/report/page.h"
 

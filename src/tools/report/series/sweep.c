@@ -4,7 +4,7 @@
  * number, and then the one with the fewest lines. */
 
 #include "data/json.h"
-#include "run/config/names.h"
+#include "plan/request/names.h"
 #include "tools/report/page.h"
 #include "tools/report/series/series.h"
 

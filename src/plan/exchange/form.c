@@ -1,0 +1,218 @@
+/* form.c — chooses the form of an exchange, for the command and for every interface of the library.
+ *
+ * The keys do not depend on the ranks or the hosts, so they suit every layout on which the run
+ * continues: levels=2 is flat where no host has several ranks or there is only one host, and back=auto
+ * picks its messages when the exchange is opened.  Only Muon's owners, which hold optimizer state,
+ * follow the first layout.  A resume on other ranks derives the buckets again (plan/resume/options.c). */
+
+#include "plan/exchange/form.h"
+
+#include "base/spec/pairs.h"
+#include "comm/two_level.h"
+#include "parallel/buckets/owner_exchange.h"
+#include "plan/request/names.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* Without the full plan, a program does not load the options of the run or the state that it continues.
+ * It gets a key only if that has the key too. */
+static bool may_set(const recipe *r, const char *name, const char *value)
+{
+    const settings *s = r->settings;
+    const char *stored = r->facts->stored_exchange,
+               *complete = s->request.complete_specs;
+
+    if ((s->request.is_resumed && tally_settings_stored(s, "exchange")) ||
+        recipe_given(r, name).at ||
+        (complete && plan_is_given(s, "exchange") &&
+         tally_config_field_is_of(name, complete)))
+        return false;
+    if (tally_spec_member(&tally_exchange_family, stored) !=
+        plan_choice(r, "exchange")->member)
+        return true;
+    const tally_substring old = tally_spec_value(NULL, stored, strchr(name, '.') + 1);
+
+    return old.at && (!value || tally_substring_is(old, value));
+}
+
+/* Unlike the recipe's keys, these also complete an exchange that a program has named. */
+static void set_key(recipe *r, const char *name, const char *value, const char *reason)
+{
+    if (may_set(r, name, value)) recipe_store(r, name, value, reason);
+}
+
+/* ---- the vote ---- */
+
+static bool optimizer_takes_bits(const recipe *r)
+{
+    const tally_rule_ops *optimizer = (const void *)plan_choice(r, "rule")->member;
+
+    return optimizer && optimizer->takes_bits;
+}
+
+/* Signum and signSGD name the papers' methods, as do the keys of Distributed Lion and of no momentum.
+ * Without the strategy, only a full plan with an open optimizer has the default vote. */
+static bool names_method(const recipe *r)
+{
+    const settings *s = r->settings;
+
+    if (!plan_strategy_has(s, "adapted_vote") &&
+        (plan_is_given(s, "rule") || !s->request.has_full_plan))
+        return true;
+    return optimizer_takes_bits(r) &&
+           (plan_is_given(s, "rule") || recipe_uses(r, "rule.beta2") ||
+            !(recipe_number(r, "rule.beta") > 0));
+}
+
+/* A residual or a host's vote needs one gradient in each of many steps, which rounds and tasks do not provide. */
+static bool is_plain_vote(const recipe *r)
+{
+    return r->has[CAP_optional_feedback] && r->has[CAP_synchronous] &&
+           !recipe_uses(r, "exchange.weights mix task");
+}
+
+static double vote_size(const recipe *r)
+{
+    if (r->has[CAP_worker_momentum] || r->has[CAP_orthogonal_updates])
+        return MOMENTUM_VOTE_SIZE;
+    if (!r->has[CAP_sign_updates]) return GRADIENT_VOTE_SIZE;
+    return r->settings->mode.derives &&
+                   synchronous_raises_vote_rate(r, r->facts->model.is_transformer)
+               ? DERIVED_VOTE_SIZE
+               : MOMENTUM_VOTE_SIZE;
+}
+
+/* The models' own keys abstain on zeros, which takes a second bit.  With error feedback, every other
+ * step inverts the random signs, so a weight without a gradient does not drift. */
+static void choose_one_bit(recipe *r)
+{
+    static const char reason[] = "one bit per weight, and random signs cancel";
+
+    if (!r->settings->mode.derives_anew || plan_is_given(r->settings, "rule") ||
+        !r->has[CAP_pretrained_weights])
+        return;
+    set_key(r, "exchange.zero", "coin", reason);
+    set_key(r, "exchange.tie", "coin", reason);
+    if (r->has[CAP_text_encoder] &&
+        !recipe_uses(r, "adapter model.backbone penalty estimator"))
+        set_key(r, "exchange.table", "rows", "a batch uses few token embeddings");
+}
+
+void plan_choose_vote(recipe *r)
+{
+    char size[16];
+
+    if (r->status || !is_plain_vote(r) || names_method(r) ||
+        !may_set(r, "exchange.feedback", NULL))
+        return;
+    snprintf(size, sizeof size, "%g", vote_size(r));
+    recipe_store(r, "exchange.feedback", size,
+                 "error feedback keeps what few voters have seen");
+    choose_one_bit(r);
+}
+
+/* ---- levels ---- */
+
+static bool needs_each_rank(const recipe *r)
+{
+    return recipe_uses(r, "aggregate exchange.bucket") || r->has[CAP_sign_updates] ||
+           r->has[CAP_outer_proposal] || r->has[CAP_per_tensor_messages] ||
+           r->has[CAP_per_sender_messages] ||
+           (r->has[CAP_local_steps] && r->has[CAP_momentum_correction]) ||
+           (recipe_uses(r, "groups") && r->has[CAP_coded_replies]) ||
+           (recipe_uses(r, "codec") && !r->has[CAP_accepts_host_sums]);
+}
+
+bool plan_promises_equal_bits(const recipe *r)
+{
+    return r->has[CAP_virtual_ranks] || recipe_uses(r, "ranks guard reproducible");
+}
+
+/* The plain all-reduce, which PowerSGD also uses, has its own levels (butterfly/shape.h).  The papers'
+ * votes keep one vote per rank. */
+static bool suits_two_levels(const recipe *r)
+{
+    if (plan_promises_equal_bits(r)) return false;
+    if (is_plain_vote(r)) return !names_method(r) || !optimizer_takes_bits(r);
+    return r->has[CAP_synchronous] && r->has[CAP_optional_levels] &&
+           (r->has[CAP_encoded_messages] || recipe_uses(r, "zero groups")) &&
+           !needs_each_rank(r) && !r->has[CAP_optional_feedback];
+}
+
+double plan_count_senders(const recipe *r)
+{
+    const bool sums = r->has[CAP_host_sums] ||
+                      (suits_two_levels(r) && may_set(r, "exchange.levels", "2"));
+
+    return sums && two_level_applies(r->facts->ranks, r->facts->hosts) ? r->hosts
+                                                                       : r->workers;
+}
+
+/* ---- replies ---- */
+
+/* With far more senders than matrices, the links of the few owners would carry all messages. */
+static bool suits_owners(const recipe *r)
+{
+    const double matrices = r->facts->model.matrices;
+
+    return r->settings->mode.derives_anew && r->workers >= 2 && matrices >= 2 &&
+           plan_count_senders(r) <= 2 * matrices && r->has[CAP_muon_matrices] &&
+           r->has[CAP_low_distortion] &&
+           !recipe_uses(
+               r, OWNER_OBSTACLES
+               " exchange.warmup exchange.bucket exchange.decay exchange.memory");
+}
+
+/* Local steps read the error feedback as a rank's own unsent updates, so it cannot hold that of a reply. */
+static void choose_replies(recipe *r)
+{
+    if (!r->has[CAP_synchronous] || !r->has[CAP_optional_replies]) return;
+    if (suits_owners(r))
+        set_key(r, "exchange.form", "owner",
+                "one rank sums and orthogonalizes each matrix");
+    if (r->has[CAP_matrix_owners] && tally_derived_find(r->settings, "exchange.form"))
+        set_key(r, "exchange.back", "coded", "its update returns in 4 bits");
+    else if (recipe_uses(r, "codec") &&
+             (r->has[CAP_accepts_host_sums] || r->has[CAP_half_precision]) &&
+             !recipe_uses(r, "exchange.form exchange.bucket aggregate") &&
+             !r->has[CAP_summable_messages] && !r->has[CAP_per_tensor_messages] &&
+             !r->has[CAP_per_sender_messages])
+        set_key(r, "exchange.back", recipe_uses(r, "mix") ? "unbiased" : "auto",
+                "the sums return compressed too");
+}
+
+/* ---- the form ---- */
+
+void plan_choose_exchange(recipe *r)
+{
+    const settings *s = r->settings;
+
+    if (suits_two_levels(r))
+        set_key(r, "exchange.levels", "2", "each host sends the sum of its ranks");
+    if (plan_is_given(s, "recipe") && s->resolved->recipe == RECIPE_FIXED) return;
+    choose_replies(r);
+    if (r->facts->rows > 0 ? plan_chooses_messages(r) : r->weights > 0)
+        synchronous_choose_buckets(r);
+}
+
+/* A state does not depend on the levels of a compressor, so earlier releases chose them anew. */
+tally_status plan_program_exchange(settings *run, int ranks, int hosts, size_t weights,
+                                   const char *stored)
+{
+    plan_facts facts = {.ranks = ranks,
+                        .hosts = hosts,
+                        .workers = ranks,
+                        .model.weights = (double)weights};
+
+    if (stored)
+        snprintf(facts.stored_exchange, sizeof facts.stored_exchange, "%s%s", stored,
+                 tally_spec_provides(&tally_exchange_family, stored, "optional_replies")
+                     ? ",levels=2"
+                     : "");
+    recipe r = recipe_of(run, &facts);
+
+    plan_choose_vote(&r);
+    plan_choose_exchange(&r);
+    return r.status;
+}

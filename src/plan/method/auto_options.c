@@ -1,0 +1,105 @@
+/* auto_options.c — the options that --strategy auto sets. */
+
+#include "plan/method/auto_options.h"
+
+#include "base/text.h"
+#include "plan/method/validation.h"
+#include "plan/recipe/recipe.h"
+#include "plan/request/names.h"
+
+#include <string.h>
+
+static const char *const chosen[] = {"exchange", "codec", "mix", "outer"};
+
+enum { CHOSEN = sizeof chosen / sizeof *chosen };
+
+bool auto_is_requested(const settings *run)
+{
+    return run && plan_strategy_has(run, "automatic_strategy");
+}
+
+bool auto_is_async(const settings *run)
+{
+    return run && plan_fits_server(run);
+}
+
+bool auto_sets(const char *name)
+{
+    for (size_t i = 0; i < CHOSEN; i++)
+        if (strcmp(name, chosen[i]) == 0) return true;
+    return false;
+}
+
+/* ---- what the user has decided ---- */
+
+/* The option that the user has set and that decides c, or NULL. */
+static const tally_choice *decider_of(const tally_choice *c)
+{
+    if (c->given) return c;
+    if (c->strategy || !c->changed) return NULL;
+    return c->implied_by;
+}
+
+bool auto_fixed_flags(const settings *run, char *text, size_t size)
+{
+    const tally_selection *s = &run->selection;
+    const tally_choice *trainer = tally_selection_option(s, "trainer");
+    const tally_choice *zero = tally_selection_option(s, "zero");
+    const tally_choice *fixed[CHOSEN + 2] = {NULL};
+    char flag[TALLY_FLAG_MOST];
+    size_t used = 0;
+
+    if (!tally_provides(trainer->member, trainer->keys, "synchronous"))
+        fixed[0] = decider_of(trainer);
+    if (zero->changed) fixed[1] = zero;
+    for (size_t i = 0; i < CHOSEN; i++)
+        fixed[2 + i] = decider_of(tally_selection_option(s, chosen[i]));
+    text[0] = '\0';
+    for (size_t i = 0; i < CHOSEN + 2; i++)
+        if (fixed[i] && !strstr(text, tally_option_flag(fixed[i]->option->name, flag)))
+            tally_text_append(text, size, &used, "%s%s", used ? " and " : "", flag);
+    return used > 0;
+}
+
+/* ---- candidates ---- */
+
+bool auto_derives_recipe(const settings *plan)
+{
+    return plan->mode.derives_fully;
+}
+
+bool auto_knows_server(const settings *plan)
+{
+    const tally_selection *s = &plan->selection;
+
+    return auto_derives_recipe(plan) &&
+           (tally_selection_has(s, "predicted_weights") ||
+            tally_selection_has(s, "asynchronous_rounds") ||
+            tally_selection_has(s, "sharded_table"));
+}
+
+bool auto_batch_is_open(const settings *request)
+{
+    return !tally_settings_given(request, "batch") &&
+           !request->resolved->global_batch && request->resolved->accumulate > 0;
+}
+
+/* Derived numbers may follow the method, but no other value or member. */
+bool auto_keeps_options(const settings *exact, const settings *candidate,
+                        bool sets_optimizer)
+{
+    const tally_selection *before = &exact->selection, *after = &candidate->selection;
+
+    if (tally_conflict_find(after, &(tally_conflict){0})) return false;
+    if (sets_optimizer) return auto_derives_recipe(candidate);
+    for (const tally_option *o = tally_config_about.options; o->name; o++) {
+        const char *a = tally_selection_option(before, o->name)->value;
+        const char *b = tally_selection_option(after, o->name)->value;
+
+        if (auto_sets(o->name) ||
+            tally_config_field_is_of(o->name, "balance trainer consistency"))
+            continue;
+        if (strcmp(a ? a : "", b ? b : "") != 0) return false;
+    }
+    return true;
+}

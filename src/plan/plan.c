@@ -1,0 +1,307 @@
+/* plan.c — makes a plan, and gives it to a run. */
+
+#include "plan/plan.h"
+
+#include "base/option.h"
+#include "plan/corrections/admm_layout.h"
+#include "plan/exchange/form.h"
+#include "plan/method/validation.h"
+#include "plan/recipe/scaling.h"
+#include "plan/recipe/sparse.h"
+#include "plan/request/names.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <string.h>
+
+static bool is_not_strategy(const char *name)
+{
+    return strcmp(name, "strategy") != 0;
+}
+
+/* A flag has the lowest origin at which it wins, so that the keys of a run file still count. */
+static tally_status set_candidate(settings *plan, const char *candidate)
+{
+    tally_substring words = {candidate, strlen(candidate)}, flag, word;
+    char name[TALLY_LABEL_MOST], field[TALLY_LABEL_MOST], value[TALLY_CHOICE_TEXT_MOST];
+
+    while (tally_substring_next(&words, &flag) && tally_substring_next(&words, &word)) {
+        snprintf(name, sizeof name, "%.*s", (int)flag.length - 2, flag.at + 2);
+        snprintf(value, sizeof value, "%.*s", (int)word.length, word.at);
+        const bool overrides =
+            strchr(name, '.') ||
+            tally_settings_winner(plan, tally_config_field(name, field));
+
+        TALLY_TRY(tally_settings_set_from(
+            plan, overrides ? TALLY_FROM_COMMAND : TALLY_FROM_FILE, NULL, name, value));
+    }
+    return TALLY_OK;
+}
+
+static bool has_preset_rounds(const recipe *r)
+{
+    return plan_preset_round(r) > 0 &&
+           (plan_choice(r, "mix")->strategy || r->settings->mode.derives_anew);
+}
+
+static void adapt_admm(recipe *r)
+{
+    const plan_facts *f = r->facts;
+    const admm_layout_job job = plan_admm_job(r);
+
+    if (f->ridge.penalty > 0 && tally_derived_find(r->settings, "trainer.input_norm"))
+        admm_adapt_to_table(r, f->features, f->ridge.penalty);
+    if (!plan_is_new(r->settings) || !plan_has_admm_recipe(r)) return;
+    if (r->has[CAP_graph_nodes]) admm_adapt_to_graph(r, f->features);
+    admm_choose_grid(r);
+    admm_choose_layout(r, &job);
+}
+
+static tally_status choose_numbers(recipe *r)
+{
+    sparse_choose_model(r);
+    plan_choose_vote(r);
+    TALLY_TRY(plan_choose_batch(r));
+    if (!(r->facts->rows > 0)) {
+        plan_choose_exchange(r);
+        return r->status;
+    }
+    plan_choose_rate(r);
+    adapt_admm(r);
+    if (r->settings->mode.derives && has_preset_rounds(r))
+        rounds_adapt(r, plan_preset_round(r));
+    if (r->rate_reason[0]) recipe_set(r, "rate", r->rate, "%s", r->rate_reason);
+    if (r->rate_reason[0] && r->settings->mode.derives &&
+        r->settings->resolved->rate < r->rate / VERY_LOW_RATE_RATIO)
+        r->settings->warnings.higher_rate = r->rate;
+    plan_choose_exchange(r);
+    plan_choose_batch_norm(r);
+    plan_choose_length(r);
+    return r->status;
+}
+
+static bool depends_on_rate(const settings *run)
+{
+    return run->mode.depends_on_rate;
+}
+
+static bool has_conflict(const settings *run)
+{
+    return tally_conflict_find(&run->selection, &(tally_conflict){0});
+}
+
+/* Without facts, a rate that may be meant for SGD is taken to be so, unless only the derived recipe
+ * accepts the other options. */
+tally_status plan_resolve(settings *request)
+{
+    const tally_status status = plan_choose_components(request, true);
+
+    if (!depends_on_rate(request) || !(status || has_conflict(request))) return status;
+    tally_error_clear();
+    if (!plan_choose_components(request, false) && !has_conflict(request))
+        return TALLY_OK;
+    tally_error_clear();
+    return plan_choose_components(request, true);
+}
+
+/* Fewer steps at a rate that was chosen for a small batch would learn less. */
+static bool is_rate_too_low(const recipe *r)
+{
+    return scaling_applies(r) && scaling_growth(r) > 1 &&
+           r->settings->resolved->rate < r->rate / LOW_RATE_RATIO;
+}
+
+static tally_status begin_job(settings *plan, const plan_facts *facts,
+                              bool rate_is_for_sgd, recipe *r)
+{
+    TALLY_TRY(plan_choose_components(plan, rate_is_for_sgd));
+    TALLY_TRY(plan_choose_order(plan, facts));
+    *r = recipe_of(plan, facts);
+    return TALLY_OK;
+}
+
+static tally_status choose_with(settings *plan, const plan_facts *facts,
+                                bool rate_is_for_sgd, recipe *r)
+{
+    TALLY_TRY(begin_job(plan, facts, rate_is_for_sgd, r));
+    TALLY_TRY(choose_numbers(r));
+    if (!is_rate_too_low(r) || plan_is_given(r->settings, "batch")) return TALLY_OK;
+    const double batch = r->batch * r->workers, steps = r->steps;
+
+    TALLY_TRY(begin_job(plan, facts, rate_is_for_sgd, r));
+    r->keeps_steps = true;
+    TALLY_TRY(choose_numbers(r));
+    if (r->batch * r->workers <= batch && r->steps >= steps) return TALLY_OK;
+    /* On many ranks, the rules for a large batch leave more steps than those for a low rate. */
+    TALLY_TRY(begin_job(plan, facts, rate_is_for_sgd, r));
+    return choose_numbers(r);
+}
+
+/* A higher rate is meant for SGD.  The corrections of a synchronous method do not move that
+ * limit.  By choosing fewer hosts or local steps, --strategy async may derive as much as the synchronous
+ * rate, and print it.  That choice follows timings, which must not decide the optimizer. */
+static double max_adaptive_rate(const recipe *r)
+{
+    const double rounding = 1.05; /* to the two digits that are printed */
+    const bool may_rise =
+        plan_fits_server(r->settings) && r->facts->hosts > 1 &&
+        (r->has[CAP_predicted_weights] || r->has[CAP_predicted_rounds]);
+
+    if (r->has[CAP_synchronous])
+        return fmax(2 * r->synchronous_rate, rounding * r->rate);
+    return fmax(2 * r->rate, may_rise ? rounding * r->synchronous_rate : 0);
+}
+
+/* A smaller batch has a lower rate, which must not turn an --lr that all-reduce accepts into one for SGD. */
+static double uncorrected_rate(settings *plan, const plan_facts *facts)
+{
+    recipe r;
+
+    if (begin_job(plan, facts, false, &r)) return 0;
+    r.keeps_batch = true;
+    return choose_numbers(&r) ? 0 : r.synchronous_rate;
+}
+
+static tally_status choose_all(settings *plan, const plan_facts *facts)
+{
+    recipe r = {0};
+    const tally_status status = choose_with(plan, facts, false, &r);
+
+    if (!depends_on_rate(plan)) return status;
+    if (!status && !has_conflict(plan) && plan->resolved->rate <= max_adaptive_rate(&r))
+        return TALLY_OK;
+    const bool is_adaptive = !status && !has_conflict(plan) && r.has[CAP_synchronous] &&
+                             recipe_correct_batch(&r).reason &&
+                             plan->resolved->rate <= 2 * uncorrected_rate(plan, facts);
+
+    tally_error_clear();
+    return choose_with(plan, facts, !is_adaptive, &r);
+}
+
+static tally_status copy_request(const settings *request, const char *candidate,
+                                 settings *plan)
+{
+    *plan = (settings){0};
+    TALLY_TRY(tally_settings_copy(plan, request, candidate ? is_not_strategy : NULL));
+    return candidate ? set_candidate(plan, candidate) : TALLY_OK;
+}
+
+/* --strategy async shards a table, unless the run has to outlive a rank. */
+static bool prefers_row_server(settings *plan, const plan_facts *facts)
+{
+    const recipe r = recipe_of(plan, facts);
+
+    return facts->model.table_width > 0 && !facts->survives &&
+           plan_is_new(r.settings) && r.has[CAP_server_ranks] &&
+           plan_choice(&r, "trainer")->strategy &&
+           !tally_settings_given(plan, "consistency");
+}
+
+/* The plan stays if an option needs the dense server. */
+static void try_row_server(settings *plan, const plan_facts *facts)
+{
+    const tally_origin origin = tally_settings_winner(plan, "strategy")->origin;
+    settings rows;
+
+    if (!copy_request(plan, NULL, &rows) &&
+        !tally_settings_set_from(&rows, origin, NULL, "trainer", "row_server") &&
+        !choose_all(&rows, facts) && !has_conflict(&rows)) {
+        const settings dense = *plan;
+
+        *plan = rows;
+        rows = dense;
+    }
+    tally_settings_close(&rows);
+    tally_error_clear();
+}
+
+static tally_status compute(const settings *request, const plan_facts *facts,
+                            const char *candidate, settings *plan)
+{
+    TALLY_TRY(copy_request(request, candidate, plan));
+    if (!facts) return plan_resolve(plan);
+    TALLY_TRY(choose_all(plan, facts));
+    if (prefers_row_server(plan, facts)) try_row_server(plan, facts);
+    return TALLY_OK;
+}
+
+static bool is_not_rate(const char *name)
+{
+    return strcmp(name, "rate") != 0;
+}
+
+tally_status plan_compute(const settings *s, const plan_facts *facts,
+                          const char *candidate, settings *plan)
+{
+    const setting *rate =
+        s->request.isolates_rate ? tally_settings_winner(s, "rate") : NULL;
+
+    if (!rate) return compute(s, facts, candidate, plan);
+    settings others = {0};
+    tally_status status = tally_settings_copy(&others, s, is_not_rate);
+
+    *plan = (settings){0};
+    if (!status) status = compute(&others, facts, candidate, plan);
+    tally_settings_close(&others);
+    if (status) return status;
+    /* A parameter server implies plain SGD only without a rate. */
+    recipe r = recipe_of(plan, facts);
+    const tally_choice *rule = plan_choice(&r, "rule");
+
+    if (rule->implied_by == plan_choice(&r, "trainer") &&
+        !tally_derived_find(r.settings, "rule"))
+        recipe_choose(&r, "rule", rule->value, "as without --lr");
+    TALLY_TRY(r.status);
+    TALLY_TRY(tally_settings_set(plan, "rate", rate->value));
+    /* Resolving again would put the derived numbers into the selection, which auto compares. */
+    return tally_settings_record(plan, "rate", rate->value);
+}
+
+static tally_status copy_option(const tally_option *o, const tally_config *from,
+                                tally_config *to)
+{
+    char before[TALLY_SPEC_MOST], after[TALLY_SPEC_MOST];
+
+    TALLY_TRY(tally_option_print(o, to, before, sizeof before));
+    TALLY_TRY(tally_option_print(o, from, after, sizeof after));
+    return strcmp(before, after) == 0
+               ? TALLY_OK
+               : tally_option_set("recipe", o, o->name, to, after);
+}
+
+/* own->resolved keeps its address, which the parts that are already open may hold. */
+static tally_status adopt(settings *own, settings *planned)
+{
+    for (size_t i = 0; tally_config_about.options[i].name; i++)
+        if (!own->is_recorded[i])
+            TALLY_TRY(copy_option(&tally_config_about.options[i], planned->resolved,
+                                  own->resolved));
+    const settings before = *own;
+
+    *own = *planned;
+    *planned = before;
+    planned->resolved = own->resolved;
+    own->resolved = before.resolved;
+    memcpy(own->is_recorded, before.is_recorded, sizeof own->is_recorded);
+    return TALLY_OK;
+}
+
+tally_status plan_apply(settings *run, const plan_facts *facts, const char *candidate)
+{
+    settings plan;
+    tally_status status = plan_compute(run, facts, candidate, &plan);
+
+    if (!status) status = adopt(run, &plan);
+    tally_settings_close(&plan);
+    return status;
+}
+
+tally_status plan_rounds(settings *run, uint64_t steps)
+{
+    const plan_facts facts = {.ranks = 1, .workers = 1};
+    recipe r = recipe_of(run, &facts);
+
+    r.steps = (double)steps;
+    if (has_preset_rounds(&r)) rounds_adapt(&r, plan_preset_round(&r));
+    return r.status;
+}
