@@ -95,6 +95,7 @@ tally_status dist_resolve_options(tally_dist_optimizer *o)
 
     o->lr_factor = 1;
     o->servers_optimize = r.has[CAP_server_ranks] && !r.has[CAP_plain_sgd];
+    if (plan_preset_round(&r) > 0) return apply_recipe(o, rounds_choose_keys);
     if (!o->servers_optimize) return TALLY_OK;
     TALLY_TRY(apply_recipe(o, server_choose_consistency));
     if (r.has[CAP_momentum_sgd] && r.has[CAP_predicted_weights])

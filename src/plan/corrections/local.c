@@ -42,8 +42,12 @@ static bool can_end_rounds(const recipe *r)
            !r->has[CAP_outer_proposal];
 }
 
-void rounds_choose_last(recipe *r)
+void rounds_choose_keys(recipe *r)
 {
+    const double half = floor(recipe_number(r, "mix.every") / 2);
+
+    if (recipe_number(r, "mix.overlap") > half)
+        recipe_set_count(r, "mix.overlap", half, "at most half of a round");
     if (can_end_rounds(r))
         recipe_choose(r, "mix.last",
                       recipe_number(r, "mix.fragments") > 0 ? "flush" : "average",

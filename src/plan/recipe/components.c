@@ -161,7 +161,7 @@ static void choose_for_optimizer(recipe *r, bool rate_is_for_sgd)
     if (!model_says_sync(r))
         recipe_choose(r, "batch_norm", "auto",
                       "local statistics if gradients are compressed");
-    if (plan_preset_round(r) > 0) rounds_choose_last(r);
+    if (plan_preset_round(r) > 0) rounds_choose_keys(r);
 }
 
 /* ---- pdADMM ---- */

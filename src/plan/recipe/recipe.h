@@ -197,7 +197,7 @@ void server_correct_optimizer(recipe *r);
 batch_correction local_correct_batch(const recipe *r);
 void local_correct_optimizer(recipe *r);
 
-void rounds_choose_last(recipe *r);
+void rounds_choose_keys(recipe *r);
 
 /* preset: the steps of a round in the strategy. */
 void rounds_adapt(recipe *r, double preset);
