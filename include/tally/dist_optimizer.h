@@ -65,6 +65,16 @@ TALLY_API tally_status tally_dist_optimizer_derive(tally_dist_optimizer *o,
                                                    uint64_t steps, const char *name,
                                                    const char **value);
 
+/* Like derive, for the whole method.  *json <- an object that the caller frees with free():
+ *
+ * "options"       the value of each option and each key, such as "mix" and "mix.every"
+ * "given"         the keys that the program has set
+ * "capabilities"  those that the components provide (tally/option.h), such as "local_steps"
+ *
+ * Local. */
+TALLY_API tally_status tally_dist_optimizer_describe(tally_dist_optimizer *o,
+                                                     uint64_t steps, char **json);
+
 /* Before open, measures the links and finds what `tally train --strategy auto` would choose
  * for the declared tensors.  Sets no option.
  *

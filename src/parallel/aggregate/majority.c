@@ -26,6 +26,7 @@ static tally_status combine(tally_aggregate *a, const tally_rows *rows,
 /* Every coordinate of the result is as large as 1, so it needs the learning rate of Signum.
  * Optimizers that normalize their input need no other. */
 static const char declaration[] =
+    "provides sign_aggregate\n"
     "if !mix implies rule=signum\n"
     "if !mix implies sgd.rate=0.001 local_momentum.rate=0.001\n"
     "if !mix implies momentum.rate=0.0002 nesterov.rate=0.0002";

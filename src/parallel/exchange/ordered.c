@@ -90,7 +90,7 @@ const tally_exchange_ops tally_exchange_ordered = {
     .about = {.name = "ordered",
               .brief =
                   "full-precision sum in rank order: the same bits on any transport", .paper = "",
-              .brings = "provides rank_order"},
+              .brings = "provides exact_mean rank_order"},
     .bytes =
         "4 (d - s) + 4 (n - 1) s, s = values of the rank's shard, ceil(d / n) at most;\n"
         "4 (n - 1) d where one hop is faster",

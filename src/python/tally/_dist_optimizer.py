@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import contextlib
 import ctypes
+import json
 from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
 
 import numpy as np
 
 from tally import _comm
-from tally._exchange import option_text, take_bytes, tensor_arguments
+from tally._exchange import _free, option_text, take_bytes, tensor_arguments
 from tally._library import LIBRARY, TallyError
 
 
@@ -39,6 +41,17 @@ def resolve(options: Mapping[str, object], name: str, steps: int = 0) -> str:
     with _unopened(options, {}) as handle:
         LIBRARY.tally_dist_optimizer_derive(handle, steps, name.encode(), ctypes.byref(value))
         return (value.value or b"").decode()
+
+
+def describe(options: Mapping[str, object], steps: int = 0) -> Any:
+    """Returns the method of these options, as ``tally_dist_optimizer_describe`` does.  Local."""
+    text = ctypes.c_char_p()
+    with _unopened(options, {}) as handle:
+        LIBRARY.tally_dist_optimizer_describe(handle, steps, ctypes.byref(text))
+    try:
+        return json.loads(text.value or b"")
+    finally:
+        _free(text)
 
 
 def recommend(shapes: Mapping[str, Sequence[int]], comm: _comm.Comm, step_seconds: float,

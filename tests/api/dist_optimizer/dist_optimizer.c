@@ -336,6 +336,24 @@ Test(dist_optimizer, gives_the_options_of_a_preset)
     tally_dist_optimizer_close(o);
 }
 
+Test(dist_optimizer, describes_keys_and_capabilities)
+{
+    tally_dist_optimizer *o;
+    char *json;
+
+    expect_ok(tally_dist_optimizer_new(&o));
+    expect_ok(tally_dist_optimizer_set(o, "strategy", "sparseloco"));
+    expect_ok(tally_dist_optimizer_set(o, "mix.every", "3"));
+    expect_ok(tally_dist_optimizer_describe(o, 0, &json));
+    cr_assert(strstr(json, "\"mix.overlap\":\"1\"") &&
+                  strstr(json, "\"mix.last\":\"flush\"") &&
+                  strstr(json, "\"given\":[\"mix.every\"]") &&
+                  strstr(json, "\"local_steps\"") && !strstr(json, "\"exact_mean\""),
+              "%s", json);
+    free(json);
+    tally_dist_optimizer_close(o);
+}
+
 Test(dist_optimizer, derives_the_density_of_a_short_run_and_sets_nothing)
 {
     tally_dist_optimizer *o;
