@@ -267,8 +267,6 @@ def test_other_arguments_of_horovod_are_refused_by_name():
 
 def test_wrapping_twice_and_closing():
     model = net()
-    with raises("strategy is an option of the runner"):
-        tally.DistributedOptimizer(sgd(model), model, strategy="vote")
     optimizer = tally.DistributedOptimizer(sgd(model), model, overlap=True)
     with raises("already distributed"):
         tally.DistributedOptimizer(optimizer, model)

@@ -112,19 +112,19 @@ def test_strategies_resume():
 
 
 def test_parameter_server_bounds_staleness_and_loses_no_update():
-    """Coordinate r counts the updates of rank r; rank r takes 3 + 4 r steps."""
-    for staleness in 1, None:
+    """Coordinate r counts the updates of rank r; rank r takes 3 + 4 r steps.  Only lookahead=False adds them in full."""
+    for staleness, lookahead, total in (1, False, 1), (None, False, 1), (1, None, SIZE), (None, None, SIZE):
         counts = nn.ParameterList([nn.Parameter(torch.zeros(SIZE)), nn.Parameter(torch.zeros(500))])
-        optimizer = tally.ParameterServer(torch.optim.SGD(counts.parameters(), 1), counts, staleness)
+        optimizer = tally.ParameterServer(torch.optim.SGD(counts.parameters(), total), counts, staleness, lookahead=lookahead)
         for number in range(3 + 4 * RANK):
             counts[0].grad = -torch.eye(SIZE)[RANK]
             optimizer.step()
-            assert counts[0][RANK] == number + 1
-            assert staleness is None or counts[0][RANK:].min() >= number + 1 - staleness
+            expect_close(counts[0][RANK], number + 1)
+            assert staleness is None or counts[0][RANK:].min() >= number + 1 - staleness - 1e-5
             if number == 2:  # a rank that waits here still serves the others
                 tally.barrier()
         optimizer.close()
-        assert counts[0].tolist() == [3 + 4 * rank for rank in range(SIZE)]
+        expect_close(counts[0], [3 + 4 * rank for rank in range(SIZE)], 1e-5)
 
 
 def test_lookahead_on_one_rank_is_the_wrapped_optimizer():
@@ -162,6 +162,50 @@ def test_lookahead_trains_and_refuses_what_it_would_ignore():
     optimizer.close()
     expect_replicas(model)
     assert loss_of(model, ALL) < loss_of(net(), ALL)
+
+
+def test_the_default_server_leaves_an_optimizer_on_the_ranks_only_if_it_must():
+    def with_moments(model):
+        train(model, optimizer := sgd(model), range(1))
+        return optimizer
+
+    def with_two_warm_ups(model):
+        optimizer = torch.optim.Adam([{"params": model[k].parameters(), "lr": .01 * (k + 1)} for k in (0, 2)])
+        torch.optim.lr_scheduler.LambdaLR(optimizer, lambda step: step / 10)
+        return optimizer
+
+    for make, cycles, stays in ((sgd, False, False), (sgd, True, True), (with_moments, False, True), (with_two_warm_ups, False, True),
+                                (lambda m: torch.optim.RMSprop(m.parameters()), False, True)):
+        optimizer = tally.ParameterServer(make(model := net()), model)
+        schedule = torch.optim.lr_scheduler.OneCycleLR(optimizer, .1, 10) if cycles else None
+        train(model, optimizer, range(4), lambda _: schedule and schedule.step())
+        optimizer.close()
+        expect_replicas(model)
+        assert bool(optimizer.state) == stays, (make, cycles)
+
+
+def test_a_strategy_is_the_wrapper_of_its_name():
+    results = []
+    for wrap in (lambda *pair: tally.DiLoCo(*pair, 3, mix__last="average"),
+                 lambda *pair: tally.DistributedOptimizer(*pair, strategy="diloco", mix__every=3)):
+        optimizer = wrap(sgd(model := net()), model)
+        train(model, optimizer, range(7), lambda _: optimizer.synchronize())
+        optimizer.close()
+        results.append(weights(model))
+    assert torch.equal(*results)
+
+
+def test_a_strategy_is_refused_where_it_cannot_run():
+    model = net()
+    for words, options in (("only in tally train", {"strategy": "pdadmm"}), ("only in tally train", {"strategy": "layerwise"}),
+                           ("only the runner", {"strategy": "auto"}), ("only in step()", {"strategy": "async", "overlap": True})):
+        with raises(words):
+            tally.DistributedOptimizer(sgd(model), model, **options)
+    for strategy in "async", "diloco":
+        with raises("need the optimizer"):
+            tally.DistributedDataParallel(model, strategy=strategy)
+        with raises("need the optimizer"):
+            tally.Hook(strategy=strategy)
 
 
 def test_parameter_server_trains_a_loaded_16_bit_model():

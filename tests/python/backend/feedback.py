@@ -186,6 +186,43 @@ def test_every_interface_learns_as_exact_gradients_do():
     assert not (worse := {cell: loss for cell, loss in table.items() if not loss < 2 * exact}), (exact, worse)
 
 
+def test_the_strategy_vote_has_the_gradients_of_the_runner():
+    results = []
+    for interface, options in ((runner_with_groups, METHODS["vote"]), *itertools.product(
+            (hook, optimizer_wrapper, overlapping_wrapper, module_wrapper), [{"strategy": "vote"}])):
+        torch.manual_seed(1)
+        net, optimizer = interface(model := nn.Linear(16, 8, bias=False), options, lambda m: torch.optim.SGD(m.parameters(), 0.1))
+        for step in range(10):
+            optimizer.zero_grad()
+            net(TOKENS[step, RANK].sin()).square().mean().backward()
+            optimizer.step()
+        results.append(weights(model))
+    assert all(torch.allclose(result, results[0], atol=1e-6) for result in results)
+
+
+def test_every_strategy_of_the_wrapper_keeps_the_optimizer_and_its_rate():
+    """200 classes, most of which a batch lacks."""
+    torch.manual_seed(3)
+    labels = torch.randint(200, (301, SIZE, 32))
+    inputs = torch.randn(200, 32)[labels] + torch.randn(301, SIZE, 32, 32)
+
+    def accuracy(create, strategy):
+        torch.manual_seed(1)
+        model = nn.Linear(32, 200)
+        optimizer = tally.torch.DistributedOptimizer(create(model), model, strategy=strategy, steps=300)
+        for step, (x, y) in enumerate(zip(inputs[1:, RANK], labels[1:, RANK])):
+            optimizer.param_groups[0]["lr"] = optimizer.defaults["lr"] * (1 - step / 300)
+            optimizer.zero_grad()
+            cross_entropy(model(x), y).backward()
+            optimizer.step()
+        optimizer.close()
+        return float(model(inputs[0]).argmax(-1).eq(labels[0]).float().mean())
+
+    for create in adam, lambda model: torch.optim.SGD(model.parameters(), 0.1, 0.9):
+        scores = {name: accuracy(create, name) for name in ("allreduce", "vote", "powersgd", "async", "diloco", "sparseloco")}
+        assert min(scores.values()) > scores["allreduce"] - 0.08 > 0.7, scores
+
+
 # ---- the rules of error feedback ----
 
 def combinations(*interfaces):

@@ -307,17 +307,17 @@ def test_the_length_of_the_run() -> None:
             use(flags)
             with mock.patch.object(RUNNER._local, "length", length):
                 expect_merged(train(ddp(), length))
-    assert Strategy({"strategy": "sparseloco"}).for_run(90).codec.options["k"] == "0.05"
-    assert RUNNER.strategy.for_run(90).derived["mix.last"] == "flush"
+    assert Strategy({"strategy": "sparseloco"}).for_run(90).resolved["codec.k"] == "0.05"
+    assert RUNNER.strategy.for_run(90).resolved["mix.last"] == "flush"
     use("--strategy diloco --aggregate median")
-    assert RUNNER.strategy.for_run(90).derived["mix.last"] == "outer"
+    assert RUNNER.strategy.for_run(90).resolved["mix.last"] == "outer"
 
 
 def test_a_run_of_unknown_length_begins_denser() -> None:
     use("--strategy sparseloco")
     model = ddp()
     for density in "0.05", "0.0144":
-        assert _replicas.find(train(model, 100).parameters())[0].rounds.strategy.codec.options["k"] == density
+        assert _replicas.find(train(model, 100).parameters())[0].rounds.strategy.resolved["codec.k"] == density
     expect_merged(model.eval())
 
 

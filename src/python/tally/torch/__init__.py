@@ -3,7 +3,7 @@
     import tally.torch as tally                       # tally launch -n 4 python3 train.py
 
     optimizer = tally.DistributedOptimizer(torch.optim.SGD(model.parameters(), lr=0.1), model,
-                                           exchange="allreduce")
+                                           strategy="vote")
     for x, y in tally.shard(loader):
         optimizer.zero_grad()
         loss_of(model(x), y).backward()

@@ -15,7 +15,7 @@ from tally._dist_optimizer import FlatOptimizer
 from tally._library import TallyError
 from tally.torch import _staging
 from tally.torch._consensus import compare
-from tally.torch._routes import REAL_DTYPE
+from tally.torch._method import REAL_DTYPE
 
 
 def check_precision(names: Mapping[torch.Tensor, str]) -> None:

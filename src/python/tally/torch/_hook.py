@@ -12,18 +12,18 @@ import torch.distributed as dist
 from tally._comm import Comm, default
 from tally.torch import _loss_scale, _staging
 from tally.torch._earlier import EarlierResult
-from tally.torch._routes import Method
+from tally.torch._method import Method, unrecorded
 from tally.torch._segment import Segment, real_shape
 
 
 class Hook:
-    """A communication hook: ``ddp.register_comm_hook(None, Hook(exchange="vote"))``.
+    """A communication hook: ``ddp.register_comm_hook(None, Hook(strategy="vote"))``.
 
     One exchange covers all parameters of a model, so its state (error feedback, PowerSGD's
     factors) survives when DDP rebuilds its buckets.  The first backward pass discovers them.  From
     then on each bucket is sent as soon as it is ready, and the last bucket waits for all of them.
 
-    The vote has error feedback unless it is ``"vote:feedback=0"``.  It returns +1 or -1, except for embedding tables.
+    The vote has error feedback unless it is ``"vote:feedback=0"``.  Unscaled, it returns +1 or -1, except for embedding tables.
     With error feedback, all gradients become NaN if one has overflowed on any rank; unscaled signs only with the key ``feedback``.
     Under a ``GradScaler`` nothing is then sent before the last bucket, so that a skipped step leaves the state unchanged.
     That state follows the scaler's loss scale.  Sparse gradients are averaged by the process group.
@@ -35,18 +35,18 @@ class Hook:
         comm: The ranks, which must be those of DDP's process group.  Default: all.
         scale_signs: Multiply each tensor of the result by the mean magnitude of the ranks'
             gradients.  An exchange that returns signs then works with the learning rate that was
-            tuned for plain gradients.
+            tuned for plain gradients.  It is the default if there is a ``strategy``.
         names: Names of the parameters, for the run folder and for error messages.
-        **options: ``exchange``, ``compression``, ``aggregate``, ``output`` and others, as for
+        **options: ``strategy``, ``exchange``, ``compression``, ``aggregate``, ``output`` and others, as for
             :class:`tally.Exchange`.
     """
 
-    def __init__(self, comm: Comm | None = None, *, scale_signs: bool = False,
+    def __init__(self, comm: Comm | None = None, *, scale_signs: bool | None = None,
                  names: Mapping[torch.Tensor, str] | None = None, **options: Any) -> None:
-        self.comm, self.options, self.scale_signs = comm or default(), options, scale_signs
+        self.comm, self.options, self._method, self._names = comm or default(), options, Method(options).of_gradients(), names or {}
+        self.scale_signs = self._method.scales_signs if scale_signs is None else scale_signs
         self.__name__ = self.__qualname__ = "tally.torch.Hook"  # PyTorch logs them
-        self._method, self._names = Method(options), names or {}
-        self._keeps_signs = self._method.signs and not scale_signs and not self._method.given_vote_size
+        self._keeps_signs = self._method.signs and not self.scale_signs and not self._method.given_vote_size
         self._segment: Segment | None = None
         self._saved: Mapping[str, Any] = {}  # a loaded state, until the exchange is open
         self._index: dict[torch.Tensor, int] = {}
@@ -122,7 +122,7 @@ class Hook:
 
     def _next_hook(self) -> Hook:
         if self._next is None:
-            self._next = Hook(self.comm, scale_signs=self.scale_signs, **self._method.unrecorded())
+            self._next = Hook(self.comm, scale_signs=self.scale_signs, **unrecorded(self.options))
         return self._next
 
     def _uses_backend(self) -> bool:
@@ -186,7 +186,7 @@ class Hook:
             self._next_hook().load_state_dict(state_dict["next"])
 
     def __getstate__(self) -> dict[str, Any]:
-        return {"options": self._method.unrecorded(), "scale_signs": self.scale_signs,
+        return {"options": unrecorded(self.options), "scale_signs": self.scale_signs,
                 "state_dict": self.state_dict()}
 
     def __setstate__(self, state: dict[str, Any]) -> None:

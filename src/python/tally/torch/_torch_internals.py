@@ -87,6 +87,11 @@ def attribute(owner: object, name: str) -> Any:
     return getattr(owner, name)
 
 
+def has_step_hooks(optimizer: torch.optim.Optimizer) -> bool:
+    """Returns whether the program has registered any with this optimizer.  PyTorch 1 has none."""
+    return any(getattr(optimizer, name, None) for name in ("_optimizer_step_pre_hooks", "_optimizer_step_post_hooks"))
+
+
 def check_arguments(function: Callable[..., Any], *names: str) -> None:
     """Raises unless ``function`` has arguments of these names."""
     for name in names:

@@ -186,7 +186,7 @@ class LocalSteps:
         return self._all[-1]
 
     def _restore(self, replicas: list[Replica], strategy: Strategy, state: Mapping[str, Any]) -> Rounds | None:
-        fits = state.get("given", strategy.options) == strategy.options
+        fits = Strategy(state.get("given", strategy.options)).resolved == strategy.resolved
         rounds = self._create(replicas, Strategy(strategy.options, state.get("derived") if fits else None))
         if rounds.restore(state):
             return rounds
@@ -307,7 +307,7 @@ class LocalSteps:
             warn(f"the last {self._late} steps were fully merged only when the program ended, so weights that it has used "
                  f"before lack work of the other groups{advice}")
         for rounds in self._all[-1:]:
-            if not rounds.length and rounds.strategy.for_run(rounds.taken).derived != rounds.strategy.derived:
+            if not rounds.length and rounds.strategy.for_run(rounds.taken).resolved != rounds.strategy.resolved:
                 say(f"with --steps {rounds.taken} the rounds would be adapted to this short run")
         if self._merges > 1:
             say(f"{self._merges} merges of the whole model, as for evaluation and saving, took {self._merge_seconds:.2g} s"

@@ -20,13 +20,14 @@ from typing import Any, NoReturn
 import torch
 
 from tally import _torchrun
-from tally._comm import Comm, use
-from tally._exchange import Exchange
+from tally._comm import Comm, default, use
 from tally._library import LIBRARY, TallyError
 from tally._plugins import load_plugin
-from tally.torch._routes import RECORDS
-from tally.torch._runner import _checks, _program, _strategy
+from tally.torch._method import RECORDS
+from tally.torch._runner import _checks, _program
+from tally.torch._runner._strategy import Strategy
 
+_EXCHANGE_OPTIONS = ("exchange", "codec", "aggregate", "bucket", "seed")
 _MIX_OPTIONS = ("mix.every", "mix.overlap", "mix.rate", "outer")
 
 
@@ -60,7 +61,7 @@ def _parser() -> argparse.ArgumentParser:
                                      formatter_class=argparse.RawDescriptionHelpFormatter,
                                      allow_abbrev=False)
     add = parser.add_argument
-    add("--strategy", choices=_strategy.NAMES, help="what goes between the groups; see `tally info strategy`")
+    add("--strategy", help="what goes between the groups: allreduce, vote, powersgd, diloco, sparseloco or auto")
     add("--mix.every", metavar="STEPS", help="local steps per round (diloco: 30, sparseloco: 5)")
     add("--mix.overlap", metavar="STEPS", help="sparseloco: steps that are computed while a round is sent (2)")
     add("--mix.rate", metavar="RATE", help="learning rate of the outer optimizer (diloco: 0.7, sparseloco: 1.5)")
@@ -107,16 +108,15 @@ def _has_two_levels(flags: argparse.Namespace) -> bool:
     return bool(flags.strategy or flags.group_size or flags.group)
 
 
-def _strategy_between_groups(flags: argparse.Namespace) -> _strategy.Strategy | None:
+def _strategy_between_groups(flags: argparse.Namespace) -> Strategy | None:
     """Returns None for auto."""
     for name in "resume", "checkpoint_every":
         if getattr(flags, name):
             raise TallyError(f"--{name.replace('_', '-')} is not available with --strategy or groups, whose state is in the "
                              "state_dict() of the program's optimizer")
-    options = {name: getattr(flags, name) for name in (
-        "strategy", "exchange", "codec", "aggregate", "bucket", "seed", *_MIX_OPTIONS)}
+    options = {name: getattr(flags, name) for name in ("strategy", *_EXCHANGE_OPTIONS, *_MIX_OPTIONS)}
     if flags.strategy != "auto":
-        return _strategy.Strategy(options)
+        return Strategy(options)
     for name, value in options.items():
         if name != "strategy" and value is not None:
             raise TallyError(f"--strategy auto chooses the options itself; remove --{name.replace('codec', 'compression')}")
@@ -124,12 +124,12 @@ def _strategy_between_groups(flags: argparse.Namespace) -> _strategy.Strategy | 
 
 
 def _monitoring(flags: argparse.Namespace) -> dict[str, Any]:
-    records = {name: getattr(flags, name) for name in RECORDS if getattr(flags, name, None) is not None}
+    records = {name: getattr(flags, name) for name in RECORDS if getattr(flags, name) is not None}
     return {"patience": flags.stall_timeout or None, "timeout": 1800 if flags.timeout is None else flags.timeout, **records}
 
 
 def _check_flags(flags: argparse.Namespace) -> None:
-    has_rounds = flags.strategy in ("diloco", "sparseloco", "auto")
+    has_rounds = flags.strategy == "auto" or Strategy({"strategy": flags.strategy}).every
     for names, needed, is_met in ((("checkpoint_every", "log_every"), "--output", flags.out),
                                   (("trace_spans",), "--trace", flags.trace),
                                   (_MIX_OPTIONS, "--strategy", _has_two_levels(flags)),
@@ -141,23 +141,11 @@ def _check_flags(flags: argparse.Namespace) -> None:
 
 def _exchange_options(flags: argparse.Namespace) -> dict[str, Any]:
     """Returns the options of the hook, or none if DDP can use the backend's all-reduce."""
-    options = {name: getattr(flags, name) for name in (
-        "exchange", "codec", "aggregate", "bucket", "seed", "out", "log_every", "trace",
-        "trace_spans") if getattr(flags, name) is not None}
-    if not options and not flags.resume:
+    strategy = Strategy({name: getattr(flags, name) for name in _EXCHANGE_OPTIONS})
+    if not (strategy.options or flags.resume or any(getattr(flags, name) is not None for name in RECORDS)):
         return {}
-    gathers = flags.codec or flags.aggregate
-    name = options.setdefault("exchange", "gather" if gathers else "allreduce").partition(":")[0]
-    if gathers and name != "gather":
-        raise TallyError(f"--{'compression' if flags.codec else 'aggregate'} needs --exchange "
-                         f"gather, not {name}: leave --exchange out")
-    if name == "none":
-        raise TallyError("with --exchange none every process would train alone")
-    # Reports a wrong option now rather than after the program has loaded its data.
-    Exchange({"weight": (64, 64)}, **{key: value for key, value in options.items()
-                                      if key not in ("out", "trace", "trace_spans")}).close()
-    signs = name == "vote" or (flags.aggregate or "").partition(":")[0] == "majority"
-    return {**options, "scale_signs": signs, **_monitoring(flags)}
+    strategy.check(default())
+    return {**strategy.options, "scale_signs": strategy.signs, **_monitoring(flags)}
 
 
 def _set_environment(comm: Comm) -> None:

@@ -23,7 +23,8 @@ from torch.optim import Optimizer
 from tally._library import TallyError
 from tally.torch import _loss_scale, _staging
 from tally.torch._earlier import EarlierResult
-from tally.torch._routes import Method, numbered
+from tally.torch._method import Method
+from tally.torch._routes import numbered
 from tally.torch._runner import _replicas
 from tally.torch._runner._groups import Groups
 from tally.torch._runner._merge_reports import say
@@ -43,7 +44,7 @@ class PeerExchange:
 
     def __init__(self, groups: Groups, strategy: Strategy, monitoring: Mapping[str, Any]) -> None:
         self._groups, self._comm = groups, groups.peer_comm
-        self.method = Method({**strategy.exchange_options(), **monitoring})
+        self.method = Method({**strategy.options, **monitoring})
         self._codecs = _NARROW_CODECS if self.method.exact and "exchange" not in strategy.options else {}
         self._thread = concurrent.futures.ThreadPoolExecutor(1, "tally-exchange")
         self._sending: list[concurrent.futures.Future[None]] = []
@@ -79,7 +80,7 @@ class PeerExchange:
             if replica not in self._places and replica not in wide:
                 new.setdefault(self._codecs.get(self._staged[replica][1].dtype), []).append(replica)
         for codec, members in new.items():
-            self._open(members, {"exchange": "gather", "codec": codec} if codec else {})
+            self._open(members, {"codec": codec} if codec else {})
         for segment in dict.fromkeys(self._places[replica][0] for replica in mine if replica not in wide):
             if states := [loaded.pop(index) for loaded, index in self._find_loaded(segment)]:
                 segment.feedback.load_state_dict(states[0])

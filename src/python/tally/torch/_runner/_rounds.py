@@ -56,7 +56,7 @@ class Rounds:
         self.replicas, self._groups, self.strategy = list(replicas), groups, strategy
         self._mine = [r for r in replicas if r.owner in (None, groups.position) and r.values.numel()]
         self._flat = FlatWeights({str(i): r.values.shape for i, r in enumerate(self._mine)}, groups.peer_comm,
-                                 {**strategy.round_options(), **options}, pinned=any(r.values.is_cuda for r in self._mine))
+                                 {**strategy.trainer_options(), **options}, pinned=any(r.values.is_cuda for r in self._mine))
         self._is_recorded = "out" in options or "trace" in options
         self.optimizers: weakref.WeakSet[Optimizer] = weakref.WeakSet()
         self.steps = self.taken = self.unmerged = self.last_clock = self.length = 0

@@ -23,7 +23,7 @@ from tally.torch._runner._checks import Checks
 from tally.torch._runner._groups import Groups
 from tally.torch._runner._invariants import UNEQUAL_STEPS
 from tally.torch._runner._models import Models
-from tally.torch._runner._strategy import Spec, Strategy
+from tally.torch._runner._strategy import Strategy
 from tally.torch._torch_internals import check, patch, patch_private, private
 
 if TYPE_CHECKING:
@@ -187,9 +187,8 @@ class Takeover:
 
     def _check_compressor(self, optimizer: torch.optim.Optimizer) -> None:
         """Error feedback sends a coordinate rarely and in bursts, which Adam's second moment then damps."""
-        codec = Spec(self._flags.codec or "")
-        if (codec.name in ("topk", "chunk_topk") and float(codec.options.get("k", 0)) < 0.1 and not self._has_local_steps()
-                and "Adam" in type(optimizer).__name__):
+        method = Strategy({"codec": self._flags.codec})
+        if method.has("largest_values") and method.density < 0.1 and not self._has_local_steps() and "Adam" in type(optimizer).__name__:
             self._warn(f"{type(optimizer).__name__} learns much more slowly from top-k gradients; --strategy sparseloco "
                        "applies top-k to the optimizer's updates instead")
 

@@ -19,7 +19,7 @@ from tally._comm import default, is_open
 from tally._dist_optimizer import recommend
 from tally._library import TallyError
 from tally.torch._backend._pending import pending
-from tally.torch._routes import Method
+from tally.torch._method import unrecorded
 from tally.torch._runner import _checkpoints, _invariants, _replicas
 from tally.torch._runner._checks import Checks
 from tally.torch._runner._grouped_ddp import GroupedDDP
@@ -57,7 +57,7 @@ class TwoLevels:
                  checks: Checks, warn: Callable[[str], None]) -> None:
         check_for_groups()
         if groups.position > 0:  # the first rank of each group keeps the records
-            monitoring = Method(monitoring).unrecorded()
+            monitoring = unrecorded(monitoring)
         self._groups, self._monitoring, self._warn = groups, monitoring, warn
         self._local = LocalSteps(groups, checks, monitoring, flags.steps, flags.merge != "end")
         self._models = GroupedModels(groups, self._local, checks)
@@ -84,10 +84,10 @@ class TwoLevels:
     def _use(self, strategy: Strategy) -> None:
         strategy.check(self._groups.peer_comm)
         self.strategy = strategy
-        self._models.is_exact = strategy.is_exact and not self._is_choosing
+        self._models.is_exact = strategy.exact and not strategy.every and not self._is_choosing
         if self._models.exchange is not None:
             self._models.exchange.close()
-        monitoring = Method(self._monitoring).unrecorded() if self._is_choosing else self._monitoring
+        monitoring = unrecorded(self._monitoring) if self._is_choosing else self._monitoring
         is_needed = self._groups.count > 1 and not strategy.every
         self._models.exchange = PeerExchange(self._groups, strategy, monitoring) if is_needed else None
 

@@ -14,9 +14,11 @@ from tally._dist_optimizer import FlatOptimizer
 from tally._library import TallyError
 from tally.torch._consensus import compare
 from tally.torch._flat import FlatWeights, check_precision
-from tally.torch._routes import RECORDS
+from tally.torch._method import Method, unrecorded
 from tally.torch._segment import HostVector, gradient_of, real_shape
+from tally.torch._wrappers._server_optimizer import LibraryOptimizer
 from tally.torch._wrappers._tracker import Tracker
+from tally.torch._wrappers._wrapping import merge_options
 
 
 def _declared_shape(parameter: torch.Tensor, decayed: Collection[torch.Tensor] | None) -> tuple[int, ...]:
@@ -36,15 +38,20 @@ class FlatParameters(FlatWeights):
         gradients: For each tracker, its part of the gradient that :meth:`update` applies.
     """
 
-    def __init__(self, names: Mapping[torch.Tensor, str], comm: Comm, options: Mapping[str, Any],
-                 decayed: Collection[torch.Tensor] | None = None) -> None:
+    def __init__(self, names: Mapping[torch.Tensor, str], comm: Comm, options: dict[str, Any], optimizer: LibraryOptimizer) -> None:
         check_precision(names)
-        super().__init__({f"{i}.{name}": _declared_shape(p, decayed) for i, (p, name) in enumerate(names.items())}, comm, options)
+        super().__init__({f"{i}.{name}": real_shape(p) for i, (p, name) in enumerate(names.items())}, comm, options)
         self.trackers = [Tracker.of(parameter, comm) for parameter in names]
         self._gradient, self._closed = torch.zeros_like(self.weights), False
         self.gradients = dict(zip(self.trackers, self._gradient.split([len(part) for part in self.parts])))
-        FlatOptimizer(self._shapes, self._gradient.numpy(), comm, {k: v for k, v in options.items() if k not in RECORDS}).close()
+        self.use(optimizer)
+        FlatOptimizer(self._shapes, self._gradient.numpy(), comm, unrecorded(merge_options({"optimizer": optimizer.spec}, options))).close()
         self.reset_trackers()
+
+    def use(self, optimizer: LibraryOptimizer) -> None:
+        """Sets the optimizer of the trainer that starts next."""
+        self.optimizer, self._options = optimizer, {**self._options, "optimizer": optimizer.spec}
+        self._shapes = {name: _declared_shape(t.parameter, optimizer.decayed) for name, t in zip(self._shapes, self.trackers)}
 
     @property
     def closed(self) -> bool:
@@ -90,7 +97,7 @@ class FlatParameters(FlatWeights):
         own = self.weights.clone()
         if mismatch := self.open():
             warnings.warn(f"the strategy starts again from the weights of rank 0: {mismatch}", stacklevel=4)
-        elif resumes and "consistency" not in self._options:
+        elif resumes and not Method(self._options).has("server_ranks"):
             self.weights.copy_(own)  # only a parameter server starts again from those of rank 0
         if not torch.equal(self.weights, own):
             self.write()

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-import contextlib
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from typing import Any
 
 import numpy as np
@@ -12,9 +11,11 @@ import torch
 from tally._comm import Comm
 from tally._library import TallyError
 from tally.torch._consensus import compare
+from tally.torch._method import Method
 from tally.torch._wrappers._broadcast import broadcast_parameters
 from tally.torch._wrappers._collectives import ReduceOp
 from tally.torch._wrappers._horovod import refuses_other_arguments
+from tally.torch._wrappers._local import wrap_local
 from tally.torch._wrappers._reducer import Ranks, Reducer
 from tally.torch._wrappers._tracker import Tracker
 from tally.torch._wrappers._wrapping import Wrapper, check_unwrapped, extend, extended_class, name_parameters
@@ -92,11 +93,6 @@ class _Distributed(Wrapper):
         self._reduce(keep_local=True)
         self._reduced = [parameter.grad for parameter in self._names]
 
-    @contextlib.contextmanager
-    def skip_synchronize(self) -> Iterator[None]:
-        """Horovod's marker for a :meth:`step` after :meth:`synchronize`, which Tally detects itself."""
-        yield
-
     def _mean_loss(self, loss: Any) -> Any:
         """Returns the loss of all ranks, so that a line search decides alike on each."""
         comm = self._reducer.comm
@@ -119,7 +115,8 @@ class _Distributed(Wrapper):
         return evaluate
 
     def _check_unscaled_signs(self, scaler: Any) -> None:
-        if self._reduced is None or not self._reducer.method.signs or scaler.get_scale() == 1:
+        method = self._reducer.method
+        if self._reduced is None or not method.signs or method.scales_signs or scaler.get_scale() == 1:
             return
         largest = max((float(grad.abs().max()) for grad in self._reduced if grad is not None), default=0)
         if abs(largest * scaler.get_scale() - 1) < 1e-3:
@@ -205,16 +202,18 @@ def _new_optimizer(plain: Any) -> Any:
 def DistributedOptimizer(optimizer: torch.optim.Optimizer, model: Any = None, comm: Comm | None = None,
                          passes: int = 1, overlap: bool | None = None, *, named_parameters: Any = None,
                          backward_passes_per_step: int | None = None, op: ReduceOp = ReduceOp.AVG,
-                         **options: Any) -> Any:
+                         steps: int = 0, **options: Any) -> Any:
     """Makes ``optimizer.step()`` use the gradients of all ranks.  Collective.
 
     All ranks start from the parameters and buffers of rank 0.  ``step()`` reduces whatever ``.grad``
-    holds at that time, so any number of backward passes may precede it.
+    holds at that time, so any number of backward passes may precede it.  With ``strategy="async"`` it is a
+    :func:`ParameterServer`, and with local steps it behaves like :func:`LocalSGD`.  Otherwise:
 
     - To clip, call ``optimizer.synchronize()`` first, after ``scaler.unscale_(optimizer)`` if there is a
       ``GradScaler``.  An earlier in-place change raises an error.  A change through ``.grad.data``, or a
       new ``.grad``, counts as this rank's own gradient.  If one rank overflows, all skip the step.
-    - After ``exchange="vote"``, ``.grad`` holds signs, so use a learning rate as for signSGD.  The vote has error
+    - Every ``strategy`` keeps the optimizer and its learning rate: ``"vote"`` scales its signs to the gradients.  With
+      ``exchange="vote"`` alone, ``.grad`` holds signs, so use a learning rate as for signSGD.  The vote has error
       feedback unless it is ``"vote:feedback=0"``.  Embedding tables are compressed separately, to about that scale.
     - Parameters may be tied, unused, frozen or added at any time.  One that no rank used keeps ``.grad = None``.
     - Gradients are sent as float32, or float64 with the plain all-reduce.  Sparse ones raise an error.
@@ -233,8 +232,9 @@ def DistributedOptimizer(optimizer: torch.optim.Optimizer, model: Any = None, co
         named_parameters: Horovod's name for ``model``.
         backward_passes_per_step: Horovod's name for ``passes``.
         op: Horovod's reduction, which must be ``Average``.
-        **options: ``exchange``, ``codec``, ``aggregate``, ``out`` and the other options of
-            :class:`tally.Exchange`.
+        steps: The length of the run, to which the rounds of a strategy are adapted as in ``tally train``.
+        **options: ``strategy``, ``exchange``, ``compression``, ``aggregate``, ``output`` and the other options of
+            :class:`tally.DistOptimizer`, except ``optimizer``.
 
     Example::
 
@@ -247,6 +247,10 @@ def DistributedOptimizer(optimizer: torch.optim.Optimizer, model: Any = None, co
     if not isinstance(passes, int) or passes < 1:
         raise TallyError(f"passes must be a positive integer, not {passes!r}")
     model = named_parameters if model is None else model
+    if (method := Method(options)).updates_weights:
+        if overlap:
+            raise TallyError("overlap sends gradients during the backward pass, but this strategy sends only in step()")
+        return wrap_local(optimizer, model, comm, {**options, **method.derive(steps)})
     names = name_parameters(optimizer, model)
     if not any(parameter.requires_grad for parameter in names):
         raise TallyError("the optimizer has no parameter that requires a gradient")

@@ -18,8 +18,8 @@ from tally._comm import Comm, default, is_open
 from tally._library import TallyError
 from tally.torch._consensus import compare
 from tally.torch._feedback import Gradients
-from tally.torch._routes import Method
-from tally.torch._segment import Segment, gradient_of, has_overflowed, memory_order, real_shape
+from tally.torch._method import Method, unrecorded
+from tally.torch._segment import Segment, gradient_of, has_overflowed, mean_magnitude, memory_order, real_shape
 from tally.torch._wrappers._tracker import Listener, Tracker
 
 Named = Iterable[tuple[str, torch.Tensor]]
@@ -65,7 +65,7 @@ class Reducer:
     """
 
     def __init__(self, ranks: Ranks, options: Mapping[str, Any], owner: str) -> None:
-        self.ranks, self.method, self.owner = ranks, Method(options), owner
+        self.ranks, self.method, self.owner = ranks, Method(options).of_gradients(), owner
         self.names: dict[Tracker, str] = {}
         self.segments: list[Segment] = []
         self.overlap = self._verifies = False
@@ -77,7 +77,7 @@ class Reducer:
 
     def __reduce__(self) -> tuple[Any, ...]:
         state = self._pending_state if self.closed else self.state_dict()
-        return (Reducer, (self.ranks, self.method.unrecorded(), self.owner), {"_pending_state": state})
+        return (Reducer, (self.ranks, unrecorded(self.method.options), self.owner), {"_pending_state": state})
 
     @property
     def comm(self) -> Comm:
@@ -138,14 +138,14 @@ class Reducer:
 
     def _segment(self, trackers: list[Tracker], comm: Comm, options: Mapping[str, Any]) -> Segment:
         return Segment({f"{i}.{self.names[t]}"[:63]: real_shape(t.parameter) for i, t in enumerate(trackers)},
-                       [tracker.parameter for tracker in trackers], comm, options)
+                       [tracker.parameter for tracker in trackers], comm, options, self.method.scales_signs)
 
     def _cover(self, trackers: list[Tracker]) -> None:
         """Opens a segment for those parameters that are in none."""
         new = [tracker for tracker in trackers
                if not any(tracker in members for members in self._members) and not self.method.bypasses(tracker.parameter)]
         if new or not self.segments:
-            options = self.method.unrecorded() if self.segments else self.method.options
+            options = unrecorded(self.method.options) if self.segments else self.method.options
             self.segments.append(self._segment(new, self.comm, options))
             self._members.append({tracker: i for i, tracker in enumerate(new)})
         if self._pending_state:
@@ -251,14 +251,14 @@ class Reducer:
 
     def _open_among(self, trackers: list[Tracker], comm: Comm) -> Segment:
         seed = int(self.method.options.get("seed", 0)) + self.segments[0].exchange.steps
-        options = {**self.method.unrecorded(), "seed": seed, **({"exchange.feedback": 0} if self.method.is_vote else {})}
+        options = {**unrecorded(self.method.options), "seed": seed, **({"exchange.feedback": 0} if self.method.is_vote else {})}
         try:
             return self._segment(trackers, comm, options)
         except TallyError as error:
             if error.status != TallyError.OPTION:
                 raise
         # The options need more ranks, as Krum and a list of weights do.
-        fallback = {"exchange": "vote:feedback=0"} if self.method.signs else {"exchange": "gather", "aggregate": "median"}
+        fallback = {"exchange": "vote:feedback=0"} if self.method.signs else {"aggregate": "median"}
         return self._segment(trackers, comm, {**fallback, "seed": seed})
 
     def _reduce_among(self, ranks: tuple[int, ...], trackers: list[Tracker]) -> None:
@@ -278,20 +278,25 @@ class Reducer:
         wide: dict[Tracker, float] = {}
         partial: dict[tuple[int, ...], list[Tracker]] = {}
         for tracker, ranks in used.items():
-            if self.method.by_rank and 0 < len(ranks) < comm.size and tracker not in tables:
+            if self.method.by_rank and not self.method.scales_signs and 0 < len(ranks) < comm.size and tracker not in tables:
                 partial.setdefault(ranks, []).append(tracker)
             elif ranks:
                 (wide if self.method.bypasses(tracker.parameter) else weights)[tracker] = self._weight(tracker)
         for segment, members in segments:
             present = {i: tracker for tracker, i in members.items() if tracker in weights}
-            if early is None and not segment.feedback.routes.tables:
+            if early is None and not segment.feedback.routes.tables and not self.method.scales_signs:
                 segment.reduce([t.parameter if t in weights else None for t in members], [weights.get(t, 0.0) for t in members])
             else:
                 for i, tracker in reversed(present.items()) if early is None else ():
                     segment.send(i, self._values(tracker), weights[tracker])
                 results, early = segment.receive() if early is None else early, None  # only the first segment is sent early
-                for i, tracker in present.items():
-                    gradient_of(tracker.parameter).store(segment.like_signs(i, results[i]))
+                vectors = {i: gradient_of(tracker.parameter) for i, tracker in present.items()}
+                magnitudes = np.ones(len(vectors))
+                if self.method.scales_signs and vectors:
+                    magnitudes = comm.all_reduce(np.array([weights[present[i]] * mean_magnitude(v.values) for i, v in vectors.items()]))
+                for (i, vector), magnitude in zip(vectors.items(), magnitudes.tolist()):
+                    segment.store(i, results[i], magnitude, vector.values.detach())
+                    vector.store()
             segment.feedback.end({i for tracker, i in members.items() if used.get(tracker)})
         if wide:
             self._reduce_in_float64(wide)

@@ -2,25 +2,30 @@
 
 from __future__ import annotations
 
+import contextlib
 from typing import Any, NamedTuple
 
 import torch
 
 from tally._library import TallyError
+from tally.torch._torch_internals import has_step_hooks
 
 
-class ServerOptimizer(NamedTuple):
+class LibraryOptimizer(NamedTuple):
     """The value of the option ``optimizer``, and the parameters with weight decay."""
 
     spec: str
-    decayed: frozenset[torch.Tensor]
+    decayed: frozenset[torch.Tensor] | None
+
+
+APPLIES_UPDATES = LibraryOptimizer("sgd", None)  # those of the program's own optimizer
 
 
 def common_value(optimizer: torch.optim.Optimizer, key: str) -> Any:
     """Returns a setting that all parameter groups must share."""
     first, *others = (group.get(key) for group in optimizer.param_groups)
     if any(other != first for other in others):
-        raise TallyError(f"with lookahead=True all parameter groups must have the same {key}")
+        raise TallyError(f"with look-ahead all parameter groups must have the same {key}")
     return first
 
 
@@ -32,20 +37,30 @@ def _adam(optimizer: torch.optim.Optimizer, is_decoupled: bool, decay: float) ->
                      f"epsilon={common_value(optimizer, 'eps')}", *keys])
 
 
-def translate(optimizer: torch.optim.Optimizer) -> ServerOptimizer:
+def translate(optimizer: torch.optim.Optimizer) -> LibraryOptimizer:
     """Raises :class:`TallyError` unless the library has an optimizer with the same update."""
     plain = getattr(optimizer, "_plain_class", type(optimizer))
     for key in "amsgrad", "maximize", "dampening":
         if common_value(optimizer, key):
-            raise TallyError(f"lookahead=True does not support {key}")
+            raise TallyError(f"look-ahead does not support {key}")
+    common_value(optimizer, "lr")
     groups = [group for group in optimizer.param_groups if group.get("weight_decay")]
     decay, *others = {float(group["weight_decay"]) for group in groups} or {0.0}
     if others:
-        raise TallyError("with lookahead=True all parameter groups must have the same weight_decay, or none")
+        raise TallyError("with look-ahead all parameter groups must have the same weight_decay, or none")
     if plain in (torch.optim.Adam, torch.optim.AdamW):
         spec = _adam(optimizer, plain is torch.optim.AdamW or common_value(optimizer, "decoupled_weight_decay"), decay)
     elif plain is torch.optim.SGD and (momentum := common_value(optimizer, "momentum")):
         spec = f"{'nesterov' if common_value(optimizer, 'nesterov') else 'momentum'}:beta={momentum},l2={decay}"
     else:
-        raise TallyError(f"lookahead=True needs Adam, AdamW, or SGD with momentum, not this {plain.__name__}")
-    return ServerOptimizer(spec, frozenset(parameter for group in groups for parameter in group["params"]))
+        raise TallyError(f"look-ahead needs Adam, AdamW, or SGD with momentum, not this {plain.__name__}")
+    return LibraryOptimizer(spec, frozenset(parameter for group in groups for parameter in group["params"]))
+
+
+def choose(optimizer: torch.optim.Optimizer) -> LibraryOptimizer:
+    """Returns the translation, unless there is none or it would lose moments, step hooks or a scheduler's momentum."""
+    with contextlib.suppress(TallyError):
+        common_value(optimizer, "initial_lr")
+        if not (any(optimizer.state.values()) or has_step_hooks(optimizer) or common_value(optimizer, "max_momentum")):
+            return translate(optimizer)
+    return APPLIES_UPDATES

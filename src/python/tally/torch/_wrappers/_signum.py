@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from typing import Any, NamedTuple
+from typing import Any
 
 import numpy as np
 import torch
@@ -13,13 +13,9 @@ from tally._library import TallyError
 from tally.torch._consensus import compare
 from tally.torch._wrappers._broadcast import broadcast_parameters
 from tally.torch._wrappers._flat_parameters import FlatParameters
+from tally.torch._wrappers._server_optimizer import LibraryOptimizer
 from tally.torch._wrappers._tracker import Tracker
-from tally.torch._wrappers._wrapping import Wrapper, merge_options
-
-
-class _Group(NamedTuple):
-    spec: str
-    flat: FlatParameters
+from tally.torch._wrappers._wrapping import Wrapper
 
 
 def _spec(group: dict[str, Any]) -> str:
@@ -48,19 +44,18 @@ class Signum(Wrapper):
     def __init__(self, params: Iterable[Any], lr: float = 1e-3, momentum: float = 0.9,
                  weight_decay: float = 0.0, *, comm: Comm | None = None, **options: Any) -> None:
         self._comm, self._options = comm or default(), {"exchange": "vote", **options}
-        self._groups: list[_Group | None] = []  # None: a group without trainable parameters
+        self._groups: list[FlatParameters | None] = []  # None: a group without trainable parameters
         super().__init__(params, {"lr": lr, "momentum": momentum, "weight_decay": weight_decay})
 
     @property
     def closed(self) -> bool:
         """Whether the optimizer or its communicator was closed."""
-        return any(group.flat.closed for group in self._groups if group)
+        return any(group.closed for group in self._groups if group)
 
-    def _open(self, group: dict[str, Any]) -> _Group | None:
+    def _open(self, group: dict[str, Any]) -> FlatParameters | None:
         names = {parameter: f"parameter{i}" for i, parameter in enumerate(group["params"])
                  if parameter.requires_grad and parameter.numel()}
-        options = merge_options({"optimizer": _spec(group)}, self._options)
-        return _Group(_spec(group), FlatParameters(names, self._comm, options, decayed=names)) if names else None
+        return FlatParameters(names, self._comm, self._options, LibraryOptimizer(_spec(group), frozenset(names))) if names else None
 
     def add_param_group(self, param_group: dict[str, Any]) -> None:
         """Adds parameters, and gives them the values of rank 0.  Collective."""
@@ -70,8 +65,8 @@ class Signum(Wrapper):
 
     def _find_error(self) -> str | None:
         for settings, group in zip(self.param_groups, self._groups):
-            known = {tracker.parameter for tracker in group.flat.trackers} if group else set()
-            if group and group.spec != _spec(settings):
+            known = {tracker.parameter for tracker in group.trackers} if group else set()
+            if group and group.optimizer.spec != _spec(settings):
                 return ("momentum and weight_decay of Signum cannot change: pass cycle_momentum=False "
                         "to the scheduler")
             for parameter in settings["params"]:
@@ -84,16 +79,11 @@ class Signum(Wrapper):
 
     def _find_unused(self) -> set[Tracker]:
         """Returns the parameters that have a gradient on no rank.  Collective."""
-        trackers = [tracker for group in self._groups if group for tracker in group.flat.trackers]
+        trackers = [tracker for group in self._groups if group for tracker in group.trackers]
         used = np.array([t.parameter.grad is not None and bool(t.share) for t in trackers], np.int32)
         if not compare(self._comm, "Signum.step()", used.tobytes(), self._find_error()).same:
             self._comm.all_reduce(used, "max")
         return {tracker for tracker, flag in zip(trackers, used) if not flag}
-
-    def _step_group(self, flat: FlatParameters, lr: float, unused: set[Tracker]) -> None:
-        flat.start()
-        flat.read_gradients()
-        flat.update(lr, skip=unused)
 
     def step(self, closure: Callable[[], Any] | None = None, *, grad_scaler: Any = None) -> Any:
         """Takes one step, and returns the loss of ``closure`` on this rank.  Collective."""
@@ -106,18 +96,20 @@ class Signum(Wrapper):
         unused = self._find_unused()
         for settings, group in zip(self.param_groups, self._groups):
             if group:
-                self._step_group(group.flat, float(settings["lr"]), unused)
+                group.start()
+                group.read_gradients()
+                group.update(float(settings["lr"]), skip=unused)
         return loss
 
     def zero_grad(self, set_to_none: bool = True) -> None:
         """Clears the gradients."""
         super().zero_grad(set_to_none=set_to_none)
         for group in filter(None, self._groups):
-            group.flat.reset_trackers()
+            group.reset_trackers()
 
     def state_dict(self) -> dict[str, Any]:
         """Returns the parameter groups and, under ``"tally"``, this rank's momentum."""
-        states = [group.flat.state() if group else None for group in self._groups]
+        states = [group.state() if group else None for group in self._groups]
         return {**self._shared_state_dict(), "tally": {"groups": states}}
 
     def load_state_dict(self, state_dict: dict[str, Any]) -> None:
@@ -125,13 +117,13 @@ class Signum(Wrapper):
         self._load_shared_state_dict(state_dict)
         states = state_dict.get("tally", {}).get("groups", [None] * len(self._groups))
         for i, (settings, group, state) in enumerate(zip(self.param_groups, self._groups, states)):
-            if group and group.spec != _spec(settings):
-                group.flat.load(None)
+            if group and group.optimizer.spec != _spec(settings):
+                group.load(None)
                 group = self._groups[i] = self._open(settings)
             if group:
-                group.flat.load(state)
+                group.load(state)
 
     def close(self) -> None:
         """Releases the optimizer's memory and threads, as the program's end does.  Collective."""
         for group in filter(None, reversed(self._groups)):
-            group.flat.close()
+            group.close()

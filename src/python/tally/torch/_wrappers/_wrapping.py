@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import warnings
 from typing import Any
@@ -28,6 +29,13 @@ class Wrapper(torch.optim.Optimizer):
     def closed(self) -> bool:
         """Whether ``close()`` was called."""
         raise NotImplementedError
+
+    def synchronize(self) -> None:
+        """Precedes the clipping of gradients.  Those of this wrapper stay on their rank."""
+
+    def skip_synchronize(self) -> contextlib.AbstractContextManager[None]:
+        """Horovod's marker for a :meth:`step` after :meth:`synchronize`, which Tally detects itself."""
+        return contextlib.nullcontext()
 
     def __reduce_ex__(self, _: Any) -> tuple[Any, ...]:
         raise TallyError(f"{type(self).__name__} cannot be copied or pickled: save its state_dict()")
