@@ -57,6 +57,12 @@ typedef struct tally_sparse_source {
     double mean_entries; /* of a training sample; the same on all ranks */
 } tally_sparse_source;
 
+/* Whether an embedding bag is faster than a dense layer.  entries: the nonzero features of a row. */
+static inline bool tally_rows_are_sparse(double features, double entries)
+{
+    return features >= 1000 && features >= 10 * entries;
+}
+
 /* NULL if the source has only its dense fetch. */
 const tally_sparse_source *tally_sparse_source_of(const tally_source *s);
 

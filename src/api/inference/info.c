@@ -26,7 +26,8 @@ static tally_status encode_numbers(tally_inference *m)
 {
     const json_t *from = json_object_get(m->schema, "from"),
                  *by = json_object_get(m->schema, "by"),
-                 *mean = json_object_get(m->schema, "mean");
+                 *mean = json_object_get(m->schema, "mean"),
+                 *tails = json_object_get(m->schema, "asinh");
     const size_t count = m->source.features;
 
     if (!by) return TALLY_OK;
@@ -38,6 +39,11 @@ static tally_status encode_numbers(tally_inference *m)
         e->by = number_at(by, i, 1);
         e->from = number_at(from, i, 0) + e->by * number_at(mean, i, 0);
         e->missing = (double)NAN;
+    }
+    for (size_t k = 0; k < json_array_size(tails); k++) {
+        const size_t i = (size_t)json_integer_value(json_array_get(tails, k));
+
+        if (i < count) m->encoding[i].asinh = true;
     }
     return TALLY_OK;
 }

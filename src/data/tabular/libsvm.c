@@ -21,8 +21,10 @@ static const tally_option options[] = {
                  "indices count from 0 even if no row has index 0"),
     TALLY_OPTION(COUNT, tally_libsvm, classes_most, "1000", "[2, 65536]",
                  "maximum number of distinct labels; more are an error"),
-    TALLY_OPTION(CHOICE, tally_libsvm, scale, "auto", TALLY_TABLE_SCALES "|auto",
-                 TALLY_TABLE_SCALE_HELP "; auto: unit up to 65,536 features"),
+    TALLY_OPTION(
+        CHOICE, tally_libsvm, scale, "auto", TALLY_TABLE_SCALES "|auto|sparse",
+        TALLY_TABLE_SCALE_HELP
+        "; sparse: unit up to 65,536 features, else none; auto: sparse for a sparse model, else as for csv"),
     TALLY_OPTION(
         CHOICE, tally_libsvm, regression, "auto", "auto|true|false",
         "labels are numbers to predict instead of classes; auto: if one is no integer"),
@@ -45,10 +47,8 @@ const tally_source_ops tally_source_libsvm = {
               .paper = "Chang and Lin, LIBSVM, 2011",
               .options = options,
               .options_size = sizeof(tally_libsvm),
-              .brings = TALLY_HOLDS_OUT
-              "provides tabular sparse_features sparse_rows\n"
-              "defines start features scale regression\n"
-              "if !scale=standard !scale=unit provides unscaled_features"},
+              .brings = TALLY_TABLE_DEFAULTS "provides sparse_features\n"
+                                             "defines start features scale regression"},
     .open = open,
     .fetch = tally_table_fetch,
     .close = tally_table_close,

@@ -2,6 +2,7 @@
  *
  *     standard    (x - mean) / deviation       of each feature by itself, zeros included
  *     unit        x / largest |x|
+ *     auto        as for any table: standard, or asinh for extreme outliers
  *
  * A feature that is the same in all rows is divided by 1.  The statistics are the summaries of a
  * second store, without blocks, so each rank reads only the rows that it has prepared. */
@@ -9,6 +10,8 @@
 #include "data/tabular/sparse_scale.h"
 
 #include "data/blocks/hosts.h"
+#include "data/tabular/blocks/statistics.h"
+#include "data/tabular/sparse_sample.h"
 #include "data/units/ragged.h"
 
 #include <assert.h>
@@ -168,10 +171,47 @@ static void standardize(feature *f, double rows, double *from, double *by)
     *by = f->min < f->max ? sqrt(f->moments.variance) : 1;
 }
 
-tally_status tally_sparse_scale_learn(tally_sparse_schema *schema,
-                                      const tally_sparse_split *train,
-                                      bool standardizes)
+/* of: by index, with their zeros. */
+static tally_status fit_tails(tally_sparse_schema *schema,
+                              const tally_sparse_split *train, const feature *of)
 {
+    const bool has_target = schema->target.kind == TALLY_NUMBER;
+    const size_t first = !schema->zero_based, end = train->counts.indices;
+    const double rows = (double)train->counts.rows, mean = train->counts.target.mean;
+    tally_sparse_scale *s = &schema->scale;
+    tally_sparse_sample sample;
+    tally_status status = tally_sparse_sample_draw(&sample, train);
+
+    for (size_t i = first; !status && i < end; i++) {
+        const feature *f = &of[i];
+        const tally_moments m = {rows,
+                                 f->moments.mean,
+                                 f->min,
+                                 f->max,
+                                 rows * f->moments.variance,
+                                 mean,
+                                 sample.products[i] - rows * f->moments.mean * mean};
+        const tally_number_summary summary = tally_number_summary_of(
+            &m, sample.columns + i * sample.rows,
+            has_target ? sample.columns + end * sample.rows : NULL, sample.rows);
+        tally_column c = {(char[]){""}};
+
+        /* The caller refuses a feature that cannot be scaled. */
+        if (tally_number_summaries_fit(&c, &summary, 1, TALLY_TABLE_AUTO, has_target))
+            tally_error_clear();
+        if (!c.asinh) continue;
+        s->from[i - first] = c.from;
+        s->by[i - first] = c.by;
+        s->asinh[i - first] = true;
+    }
+    tally_sparse_sample_close(&sample);
+    return status;
+}
+
+tally_status tally_sparse_scale_learn(tally_sparse_schema *schema,
+                                      const tally_sparse_split *train, int scale)
+{
+    const bool standardizes = scale != TALLY_TABLE_UNIT;
     const size_t n = schema->features;
     const tally_store_index *index = tally_store_index_of(train->input.store);
     measuring m = {train->input.store, train->counts.indices, standardizes};
@@ -180,8 +220,9 @@ tally_status tally_sparse_scale_learn(tally_sparse_schema *schema,
     tally_input input = train->input;
 
     *s = (tally_sparse_scale){tally_allocate(n, sizeof *s->from),
-                              tally_allocate(n, sizeof *s->by)};
-    if (!of || !s->from || !s->by)
+                              tally_allocate(n, sizeof *s->by),
+                              tally_allocate(n, sizeof *s->asinh)};
+    if (!of || !s->from || !s->by || !s->asinh)
         return TALLY_FAIL(MEMORY, "no memory to scale %zu features", n);
     input.store = NULL;
     TALLY_TRY(tally_input_prepare(
@@ -198,5 +239,8 @@ tally_status tally_sparse_scale_learn(tally_sparse_schema *schema,
         s->by[i] = f->max > 0 ? f->max : 1;
         if (standardizes) standardize(f, (double)index->rows, &s->from[i], &s->by[i]);
     }
-    return TALLY_OK;
+    /* Hosts with their own files do not show each other rows. */
+    return scale == TALLY_TABLE_AUTO && !tally_hosts_are_private()
+               ? fit_tails(schema, train, of)
+               : TALLY_OK;
 }

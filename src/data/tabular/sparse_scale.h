@@ -6,9 +6,8 @@
 #include "data/tabular/sparse_schema.h"
 #include "data/tabular/sparse_split.h"
 
-/* Fills schema->scale, by the largest magnitude unless it standardizes.  Collective. */
+/* Fills schema->scale, for a tally_table_scale other than none.  Collective. */
 tally_status tally_sparse_scale_learn(tally_sparse_schema *schema,
-                                      const tally_sparse_split *train,
-                                      bool standardizes);
+                                      const tally_sparse_split *train, int scale);
 
 #endif

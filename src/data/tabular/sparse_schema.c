@@ -2,7 +2,7 @@
  *
  *     {"features": 123, "classes": [-1, 1], "from": [0.5, ...], "by": [0.2, ...]}
  *
- * A regression has "label", as in data/schema.c, and one class. */
+ * "asinh" lists the features with extreme outliers, from 0.  A regression has "label", as in data/schema.c, and one class. */
 
 #include "data/tabular/sparse_schema.h"
 
@@ -40,6 +40,12 @@ char *tally_sparse_print(const tally_sparse_schema *s)
     if (scale->from) {
         json_object_set_new(json, "from", numbers_to_json(scale->from, features));
         json_object_set_new(json, "by", numbers_to_json(scale->by, features));
+        json_auto_t *tails = json_array();
+
+        for (size_t i = 0; i < features; i++)
+            if (scale->asinh[i])
+                json_array_append_new(tails, json_integer((json_int_t)i));
+        if (json_array_size(tails)) json_object_set(json, "asinh", tails);
     }
     return json_dumps(json, JSON_COMPACT);
 }
@@ -53,6 +59,19 @@ static tally_status read_numbers(const json_t *json, size_t n, double **to)
                           json_array_size(json), n);
     for (size_t i = 0; i < n; i++)
         (*to)[i] = json_number_value(json_array_get(json, i));
+    return TALLY_OK;
+}
+
+static tally_status read_tails(const json_t *json, size_t n, bool **to)
+{
+    *to = tally_allocate(n, sizeof **to);
+    if (!*to) return TALLY_FAIL(MEMORY, "no memory for %zu features", n);
+    for (size_t i = 0; i < json_array_size(json); i++) {
+        const size_t feature = (size_t)json_integer_value(json_array_get(json, i));
+
+        if (feature >= n) return TALLY_FAIL(FORMAT, "schema: no feature %zu", feature);
+        (*to)[feature] = true;
+    }
     return TALLY_OK;
 }
 
@@ -83,6 +102,7 @@ tally_status tally_sparse_parse(tally_sparse_schema *s, const char *text)
                   : read_classes(json_object_get(json, "classes"), &s->target.words));
     if (!from) return TALLY_OK;
     TALLY_TRY(read_numbers(from, s->features, &s->scale.from));
+    TALLY_TRY(read_tails(json_object_get(json, "asinh"), s->features, &s->scale.asinh));
     return read_numbers(json_object_get(json, "by"), s->features, &s->scale.by);
 }
 
@@ -91,4 +111,5 @@ void tally_sparse_schema_close(tally_sparse_schema *s)
     tally_column_close(&s->target);
     free(s->scale.from);
     free(s->scale.by);
+    free(s->scale.asinh);
 }

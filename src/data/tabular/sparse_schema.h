@@ -13,6 +13,7 @@ enum { TALLY_SPARSE_SCALED = 65536 };
 /* x becomes (x - from) / by, per feature; NULL: no scaling. */
 typedef struct tally_sparse_scale {
     double *from, *by; /* owned */
+    bool *asinh;       /* owned: the result becomes its inverse hyperbolic sine */
 } tally_sparse_scale;
 
 typedef struct tally_sparse_schema {

@@ -15,6 +15,7 @@
 #include "data/sparse_rows.h"
 #include "data/tabular/sparse_scale.h"
 #include "data/units/ragged.h"
+#include "kernels/vector/elementary.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -73,7 +74,10 @@ static size_t count_known(const tally_sparse_schema *m, const sparse_row *r)
 
 static tally_real scaled(const tally_sparse_scale *s, size_t i, tally_real x)
 {
-    return s->from ? (tally_real)(((double)x - s->from[i]) / s->by[i]) : x;
+    if (!s->from) return x;
+    const double z = ((double)x - s->from[i]) / s->by[i];
+
+    return (tally_real)(s->asinh[i] ? tally_math_asinh(z) : z);
 }
 
 static int32_t label_of(const tally_source *s, const tally_column *target, double label)
@@ -260,7 +264,7 @@ static tally_status scale_zeros(table *t)
     t->zero = tally_allocate(n, sizeof *t->zero);
     if (!t->zero) return TALLY_FAIL(MEMORY, "no memory to scale %zu features", n);
     for (size_t i = 0; i < n; i++) {
-        t->zero[i] = (tally_real)(-s->from[i] / s->by[i]);
+        t->zero[i] = scaled(s, i, 0);
         if (!isfinite(t->zero[i]) || !isfinite(s->by[i]) || !(s->by[i] > 0x1p-500))
             return refuse_scale();
         if (fpclassify(t->zero[i]) != FP_ZERO) t->sparse.fetch = NULL;
@@ -376,6 +380,20 @@ static void summarize(tally_source *s, bool is_too_wide)
     tally_example_files_describe(&t->files, s->note, sizeof s->note, &used);
 }
 
+/* Zeros stay zeros only where an embedding bag reads the rows. */
+static int choose_scale(const table *t, int given)
+{
+    const tally_sparse_counts *train = &t->of[TALLY_TRAIN].counts;
+    const double entries = (double)train->entries / (double)train->rows;
+
+    if (given != TALLY_TABLE_AUTO && given != TALLY_TABLE_SPARSE) return given;
+    if (t->schema.features > TALLY_SPARSE_SCALED) return TALLY_TABLE_NONE;
+    return given == TALLY_TABLE_SPARSE ||
+                   tally_rows_are_sparse((double)t->schema.features, entries)
+               ? TALLY_TABLE_UNIT
+               : TALLY_TABLE_AUTO;
+}
+
 tally_status tally_table_read(tally_source *s, tally_passage piped)
 {
     const tally_libsvm *o = s->options;
@@ -390,12 +408,11 @@ tally_status tally_table_read(tally_source *s, tally_passage piped)
     s->features = t->schema.features;
     s->classes =
         t->schema.target.kind == TALLY_NUMBER ? 1 : t->schema.target.words.count;
-    const bool is_too_wide =
-        !known && o->scale == TALLY_TABLE_AUTO && s->features > TALLY_SPARSE_SCALED;
+    const int scale = known ? TALLY_TABLE_NONE : choose_scale(t, o->scale);
+    const bool is_too_wide = !known && scale == TALLY_TABLE_NONE && scale != o->scale;
 
-    if (!known && !is_too_wide && o->scale != TALLY_TABLE_NONE)
-        TALLY_TRY(tally_sparse_scale_learn(&t->schema, &t->of[TALLY_TRAIN],
-                                           o->scale == TALLY_TABLE_STANDARD));
+    if (scale != TALLY_TABLE_NONE)
+        TALLY_TRY(tally_sparse_scale_learn(&t->schema, &t->of[TALLY_TRAIN], scale));
     TALLY_TRY(scale_zeros(t));
     if (known || !s->schema) summarize(s, is_too_wide);
     if (!s->schema && o->regression == TALLY_REGRESSION_AUTO)

@@ -24,7 +24,7 @@ bool synchronous_raises_vote_rate(const recipe *r, bool is_transformer)
 /* The rate of a table does not rise in a short run. */
 static double feedback_share(const recipe *r, bool is_transformer, double width)
 {
-    const double length = r->has[CAP_csv_columns] ? 1 : r->steps / NEEDED_STEPS;
+    const double length = r->has[CAP_tabular] ? 1 : r->steps / NEEDED_STEPS;
 
     if (!synchronous_raises_vote_rate(r, is_transformer)) return SIGN_SHARE;
     return recipe_clamp(FEEDBACK_SHARE * sqrt(fmin(length, FEEDBACK_MAX_WIDTH / width)),

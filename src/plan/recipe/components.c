@@ -136,7 +136,7 @@ static void choose_for_optimizer(recipe *r, bool rate_is_for_sgd)
     mode->limits_rate = !(mode->derives && is_replaceable) && !rate->given &&
                         !rate->changed && r->has[CAP_momentum_sgd];
     mode->is_table =
-        r->has[CAP_csv_columns] &&
+        r->has[CAP_tabular] &&
         (mode->derives || (is_standard && optimizer->strategy && !model->given));
     if (mode->derives && is_replaceable)
         recipe_choose(r, "rule", adamw, "its learning rate can be derived");
@@ -156,6 +156,9 @@ static void choose_for_optimizer(recipe *r, bool rate_is_for_sgd)
             recipe_choose(r, "trainer.computes", "false",
                           "the server's own shard would count most");
     }
+    if (r->has[CAP_sparse_features] && r->has[CAP_sparse_table] &&
+        !recipe_uses(r, "data.scale"))
+        recipe_choose(r, "data.scale", "sparse", "an embedding bag skips only zeros");
     if (spreads_servers(r))
         recipe_choose(r, "trainer.spread", "1", "each server needs a link of its own");
     if (!model_says_sync(r))

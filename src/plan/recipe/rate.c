@@ -339,8 +339,7 @@ static void limit_momentum_rate(recipe *r)
     const double sharing = r->has[CAP_local_steps] ? 1 : r->workers;
     const double batch = r->batch * sharing;
 
-    if (!r->has[CAP_tokens] && !r->has[CAP_sparse_features] &&
-        r->kind == RECIPE_GENERAL)
+    if (!r->has[CAP_tokens] && !(r->facts->entries > 0) && r->kind == RECIPE_GENERAL)
         recipe_scale_rate(
             r,
             recipe_clamp(SGD_FEATURES_PER_SAMPLE * fmax(batch, plan_default_batch(r)) /

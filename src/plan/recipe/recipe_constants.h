@@ -165,8 +165,6 @@ static const double CYCLE_MIN_ROWS = 8, CYCLE_MAX_ROWS = 16, CYCLE_DIVISOR = 128
 
 /* ---- sparse features ---- */
 
-/* An embedding bag is faster than a dense layer from so many features, in all and per nonzero one. */
-static const double SPARSE_MIN_FEATURES = 1000, SPARSE_FEATURES_PER_ENTRY = 10;
 /* To save memory, the embeddings are narrower if they would have more weights. */
 static const double SPARSE_MAX_WEIGHTS = 1 << 23;
 static const double SPARSE_MAX_WIDTH = 64, SPARSE_MIN_WIDTH = 16;

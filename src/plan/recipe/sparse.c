@@ -3,6 +3,7 @@
 #include "plan/recipe/sparse.h"
 
 #include "base/option.h"
+#include "data/sparse_rows.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -22,8 +23,7 @@ static bool gets_table(const recipe *r)
     return !recipe_uses(r, "task pipeline adapter freeze") &&
            plan_choice(r, "task")->read && recipe_is_open(r, "model.sparse") &&
            !recipe_given(r, "model.init").at &&
-           f->features >=
-               fmax(SPARSE_MIN_FEATURES, SPARSE_FEATURES_PER_ENTRY * f->entries);
+           tally_rows_are_sparse(f->features, f->entries);
 }
 
 /* The widths of the hidden layers; NULL if they are given, or the model has none.  Data with
@@ -39,7 +39,7 @@ static const char *hidden_widths(const recipe *r, char text[TALLY_NAME_MOST])
         is_default &=
             !o->initial || !tally_settings_key(r->settings, model, o->name).at;
     if (is_default && f->rows < f->features && f->classes <= SPARSE_MIN_WIDTH &&
-        !r->has[CAP_csv_columns])
+        r->has[CAP_sparse_features])
         return "none";
     double width = SPARSE_MAX_WIDTH;
 

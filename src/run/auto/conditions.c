@@ -136,7 +136,7 @@ static bool suits_local_steps(const tally_run *base)
     return tally_options_find(
                tally_spec_member(&tally_rule_family, base->options->rule), "beta2") &&
            !has(base, "whole_vector_update") && !has(base, "sign_updates") &&
-           !has(base, "csv_columns") &&
+           !has(base, "tabular") &&
            !((const settings *)base->config)->mode.has_epoch_limit &&
            !has(base, "class_weights") && !has(base, "pretrained_weights");
 }

@@ -48,7 +48,7 @@ static bool is_too_short_for_compressor(const tally_run *run)
     const recipe r = recipe_of(run->config, NULL);
     const double density = recipe_number(&r, "codec.k");
     /* A table's learning rate is low, and stale gradients lower it further. */
-    const bool is_slow = has(run, "csv_columns") && has(run, "update_per_push");
+    const bool is_slow = has(run, "tabular") && has(run, "update_per_push");
 
     if (!r.settings->mode.derives) return false;
     if (has(run, "high_distortion")) return run->steps < SHORT_RUN_STEPS;
@@ -172,7 +172,7 @@ static void check_pdadmm(const tally_run *run)
         !has_gradients(run))
         return;
     warn(run,
-         has(run, "csv_columns") && run->source.classes > 1
+         has(run, "tabular") && run->source.classes > 1
              ? "pdADMM learns the rare classes of a large table poorly"
              : "pdADMM gains little from more than a few thousand samples",
          "use --strategy layerwise, which learns more from many samples");

@@ -110,8 +110,9 @@ static bool uses_ridge(const tally_run *run)
     const recipe r = recipe_of(run->config, NULL);
 
     return r.settings->request.has_full_plan && run->options->recipe != RECIPE_FIXED &&
-           !run->like && r.has[CAP_csv_columns] && !r.has[CAP_unscaled_features] &&
-           !r.has[CAP_block_order];
+           !run->like && r.has[CAP_tabular] &&
+           !(r.has[CAP_sparse_features] && tally_sparse_source_of(&run->source)) &&
+           !r.has[CAP_unscaled_features] && !r.has[CAP_block_order];
 }
 
 plan_facts plan_facts_of(const tally_run *run)
