@@ -15,9 +15,8 @@
 
 void run_describe_statistics(const tally_run *run, cost_job *job)
 {
-    if (job->sizes.norm_layers == 0) return;
-    job->local_statistics[false] = run_batch_norm_is_local(run, false);
-    job->local_statistics[true] = run_batch_norm_is_local(run, true);
+    job->shares_statistics =
+        job->sizes.norm_layers > 0 && !run_batch_norm_is_local(run);
 }
 
 tally_status run_step_cost(cost_job job, step_cost *cost)
@@ -34,8 +33,6 @@ tally_status run_step_cost(cost_job job, step_cost *cost)
 
     TALLY_TRY(run_bucket_bytes(job.options, &bucket));
     job.buckets = bucket && vector ? tally_divide_up(vector, bucket) : 1;
-    job.shares_statistics =
-        !job.local_statistics[plan_compresses_gradients(job.options)];
     TALLY_TRY(train_cost(&job, cost));
     if (t->is_timed_by_rows && !job.sends_rows &&
         !tally_spec_provides(&tally_trainer_family, job.options->trainer,

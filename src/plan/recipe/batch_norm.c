@@ -1,9 +1,8 @@
-/* batch_norm.c — what --batch-norm auto means for a run that compresses its gradients. */
+/* batch_norm.c — what --batch-norm auto means. */
 
 #include "plan/recipe/batch_norm.h"
 
 #include "base/scalar.h"
-#include "parallel/codec/summary.h"
 #include "parallel/partition/shards.h"
 #include "plan/recipe/recipe.h"
 #include "train/common/learner/batch_statistics.h"
@@ -43,22 +42,17 @@ uint64_t batch_norm_merged_size(const tally_config *o, uint64_t values)
     return size;
 }
 
-bool plan_compresses_gradients(const tally_config *o)
-{
-    return tally_spec_provides(&tally_exchange_family, o->exchange,
-                               "own_compression") ||
-           !codec_summarize(o->codec).is_lossless;
-}
-
-/* The links have no say, so that a run gives the same weights on any network.  The statistics of
- * a shard are not those of the data. */
+/* Neither the method nor the links have a say, so that methods compare, and a run gives the same
+ * weights on any network.  The statistics of a shard are not those of the data.  Over 8 values per
+ * channel an MLP loses a point of accuracy, and the positions of an image are not independent. */
 bool batch_norm_may_be_local(const tally_config *o, const batch_norm_facts *f,
                              uint64_t rows, int workers)
 {
     const uint64_t samples = batch_norm_samples(o, rows, (uint64_t)workers);
 
     return !tally_spec_provides(&tally_shards_family, o->shards, "owned_samples") &&
-           samples >= 2 && f->values * samples >= MIN_VALUES_WITHOUT_WARNING;
+           samples >= MIN_VALUES_WITHOUT_WARNING &&
+           f->values * samples > PREFERRED_VALUES;
 }
 
 void plan_choose_batch_norm(recipe *r)
@@ -67,13 +61,11 @@ void plan_choose_batch_norm(recipe *r)
     const batch_norm_facts *f = &r->facts->model.norm;
     const int workers = (int)r->workers;
 
-    if (r->status || o->batch_norm != BATCH_NORM_AUTO ||
-        !plan_compresses_gradients(o) || !f->may_share || workers < 2 ||
+    if (r->status || o->batch_norm != BATCH_NORM_AUTO || !f->may_share || workers < 2 ||
         !r->has[CAP_synchronous] || !batch_norm_method_shares(o))
         return;
     if (batch_norm_may_be_local(o, f, (uint64_t)r->facts->rows, workers))
-        recipe_store(r, "batch_norm", "local",
-                     "shared statistics would undo the compression");
+        recipe_store(r, "batch_norm", "local", "each rank has enough samples");
     else
         recipe_store(r, "batch_norm", "sync",
                      "the statistics of one rank would be poor");

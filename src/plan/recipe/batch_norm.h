@@ -18,8 +18,6 @@ bool batch_norm_method_shares(const tally_config *o);
 /* The smallest micro-batch with enough of them that divides a rank's batch; or all of that batch. */
 uint64_t batch_norm_merged_size(const tally_config *o, uint64_t values);
 
-bool plan_compresses_gradients(const tally_config *o);
-
 /* Whether the statistics of one rank's micro-batch are good enough to train with. */
 bool batch_norm_may_be_local(const tally_config *o, const batch_norm_facts *f,
                              uint64_t rows, int workers);

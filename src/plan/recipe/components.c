@@ -163,7 +163,7 @@ static void choose_for_optimizer(recipe *r, bool rate_is_for_sgd)
         recipe_choose(r, "trainer.spread", "1", "each server needs a link of its own");
     if (!model_says_sync(r))
         recipe_choose(r, "batch_norm", "auto",
-                      "local statistics if gradients are compressed");
+                      "local statistics if each rank has enough samples");
     if (plan_preset_round(r) > 0) rounds_choose_keys(r);
 }
 

@@ -35,7 +35,7 @@ static const tally_option options[] = {
                  "convolutions"),
     TALLY_OPTION(
         CHOICE, tally_config, batch_norm, "sync", "sync|local|auto",
-        "statistics of batch normalization in synchronous training: of all ranks or of each; auto, the default of tally train: of each if gradients are compressed and there are no shards"),
+        "statistics of batch normalization in synchronous training: of all ranks or of each; auto, the recipe's default: of each if it has 4 samples and over 8 values per channel, and there are no shards"),
     TALLY_OPTION(FLAG, tally_config, recompute, "false", NULL,
                  "activation checkpointing: less memory, by recomputing activations "
                  "in the backward pass"),

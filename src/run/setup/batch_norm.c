@@ -127,11 +127,11 @@ batch_norm_facts run_batch_norm_facts(const tally_run *run)
     return (batch_norm_facts){l.values, l.any_shares};
 }
 
-bool run_batch_norm_is_local(const tally_run *run, bool compresses)
+bool run_batch_norm_is_local(const tally_run *run)
 {
     const int mode = run->options->batch_norm;
 
-    if (mode != BATCH_NORM_AUTO || !compresses) return mode == BATCH_NORM_LOCAL;
+    if (mode != BATCH_NORM_AUTO) return mode == BATCH_NORM_LOCAL;
     const batch_norm_facts f = run_batch_norm_facts(run);
 
     return batch_norm_may_be_local(run->options, &f, run->source.train_count,

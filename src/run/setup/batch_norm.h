@@ -16,9 +16,8 @@ batch_norm_facts run_batch_norm_facts(const tally_run *run);
  * of a rank's micro-batch; 0 without batch normalization.  Local. */
 uint64_t run_batch_norm_values(const tally_run *run);
 
-/* Whether each rank of synchronous training would use its own statistics, with an exchange that
- * compresses the gradients or with one that does not.  Local, as is the next one. */
-bool run_batch_norm_is_local(const tally_run *run, bool compresses);
+/* Whether each rank of synchronous training would use its own statistics.  Local, as is the next one. */
+bool run_batch_norm_is_local(const tally_run *run);
 
 /* Whether a layer takes its statistics over several ranks. */
 bool run_shares_batch_statistics(const tally_run *run);

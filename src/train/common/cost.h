@@ -50,7 +50,6 @@ typedef struct cost_job {
     double flops;     /* per second */
     tally_span steps; /* over which a growing network's cost is the mean; empty: all */
     /* Set by run/step_cost.h. */
-    bool local_statistics[2]; /* without compression, and with it */
     size_t buckets;
     bool shares_statistics;
     bool sends_rows; /* of the table; the buckets then hold the other tensors */

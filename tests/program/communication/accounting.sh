@@ -54,7 +54,7 @@ done
 
 resnet=(--model resnet:depth=8 --batch-size 4 --steps 6 --schedule constant --warmup 0 --trainer.nap 0.05)
 far=sim:ranks=4,alpha=10e-3,beta=1e-9
-for method in --strategy={powersgd,vote} --compression=topk; do
+for method in --strategy={allreduce,powersgd,vote} --compression=topk; do
     train "${resnet[@]}" --comm $far "$method"
     [ "$(nested traffic sent statistics <out)" = 0 ] || fail "$method shares the statistics"
 done
@@ -62,7 +62,7 @@ hash=$(field final_model_xxh3 <out)
 train "${resnet[@]}" --comm sim:ranks=4 --compression topk --steps 3 --output run
 train --resume run --steps 6 --comm sim:ranks=4
 [ "$(field final_model_xxh3 <out)" = "$hash" ] || fail "local statistics depend on the links or on a resume"
-for flag in --batch-norm=sync --model.sync=true --recipe=fixed; do
+for flag in --batch-norm=sync --model.sync=true --shards=sizes; do
     rm -r run
     train "${resnet[@]}" --comm $far --strategy vote "$flag" --output run
     statistics=$(nested traffic sent statistics <out) gradients=$(nested traffic sent gradients <out)
@@ -70,4 +70,8 @@ for flag in --batch-norm=sync --model.sync=true --recipe=fixed; do
 done
 within 0.001 "$(field bytes_sent_per_rank_per_step <out)" $(((statistics + gradients) / 24)) || fail "bytes per step"
 within 0.05 "$(grep '"gradient/seconds/0"' run/metrics.jsonl | field value)" 0.3 || fail "latency counts as computation"
+for method in allreduce vote; do
+    train "${resnet[@]}" --comm $far --strategy $method --batch-size 3
+    (($(nested traffic sent statistics <out) > 0)) || fail "$method normalizes over 3 samples"
+done
 finish
