@@ -41,7 +41,7 @@ static tally_status set_candidate(settings *plan, const char *candidate)
 static bool has_preset_rounds(const recipe *r)
 {
     return plan_preset_round(r) > 0 &&
-           (plan_choice(r, "mix")->strategy || r->settings->mode.derives_anew);
+           (plan_choice(r, "mix")->strategy || r->settings->mode == PLAN_DERIVED);
 }
 
 static void adapt_admm(recipe *r)
@@ -51,7 +51,7 @@ static void adapt_admm(recipe *r)
 
     if (f->ridge.penalty > 0 && tally_derived_find(r->settings, "trainer.input_norm"))
         admm_adapt_to_table(r, f->features, f->ridge.penalty);
-    if (!plan_is_new(r->settings) || !plan_has_admm_recipe(r)) return;
+    if (r->settings->resume.is_resumed || !plan_has_admm_recipe(r)) return;
     if (r->has[CAP_graph_nodes]) admm_adapt_to_graph(r, f->features);
     admm_choose_grid(r);
     admm_choose_layout(r, &job);
@@ -68,10 +68,10 @@ static tally_status choose_numbers(recipe *r)
     }
     plan_choose_rate(r);
     adapt_admm(r);
-    if (r->settings->mode.derives && has_preset_rounds(r))
+    if (r->settings->mode != PLAN_FIXED && has_preset_rounds(r))
         rounds_adapt(r, plan_preset_round(r));
     if (r->rate_reason[0]) recipe_set(r, "rate", r->rate, "%s", r->rate_reason);
-    if (r->rate_reason[0] && r->settings->mode.derives &&
+    if (r->rate_reason[0] && r->settings->mode != PLAN_FIXED &&
         r->settings->resolved->rate < r->rate / VERY_LOW_RATE_RATIO)
         r->settings->warnings.higher_rate = r->rate;
     plan_choose_exchange(r);
@@ -82,7 +82,7 @@ static tally_status choose_numbers(recipe *r)
 
 static bool depends_on_rate(const settings *run)
 {
-    return run->mode.depends_on_rate;
+    return run->depends_on_rate;
 }
 
 static bool has_conflict(const settings *run)
@@ -192,7 +192,7 @@ static bool prefers_row_server(settings *plan, const plan_facts *facts)
     const recipe r = recipe_of(plan, facts);
 
     return facts->model.table_width > 0 && !facts->survives &&
-           plan_is_new(r.settings) && r.has[CAP_server_ranks] &&
+           !r.settings->resume.is_resumed && r.has[CAP_server_ranks] &&
            plan_choice(&r, "trainer")->strategy &&
            !tally_settings_given(plan, "consistency");
 }
@@ -233,8 +233,7 @@ static bool is_not_rate(const char *name)
 tally_status plan_compute(const settings *s, const plan_facts *facts,
                           const char *candidate, settings *plan)
 {
-    const setting *rate =
-        s->request.isolates_rate ? tally_settings_winner(s, "rate") : NULL;
+    const setting *rate = s->isolates_rate ? tally_settings_winner(s, "rate") : NULL;
 
     if (!rate) return compute(s, facts, candidate, plan);
     settings others = {0};

@@ -20,7 +20,6 @@
 #include "run/health/binding.h"
 #include "run/internals.h"
 #include "run/memory/fit.h"
-#include "run/plan/facts.h"
 #include "run/setup/batch_norm.h"
 #include "train/common/learner/host_weights.h"
 #include "train/common/learner/shared_weights.h"
@@ -158,7 +157,7 @@ static bool has_large_activations(const tally_run *run, const plan_facts *facts)
     const uint64_t batch =
         tally_max(o->batch * o->accumulate, o->global_batch / (uint64_t)run->workers);
 
-    return plan_sample_activations(run, facts) *
+    return facts->model.activations *
                (double)tally_loader_capacity(&run->source, batch) >=
            MIN_VALUES;
 }
@@ -168,7 +167,7 @@ static bool has_large_activations(const tally_run *run, const plan_facts *facts)
 static memory_limits limits_of(const tally_run *planned)
 {
     const settings *s = planned->config;
-    const bool is_derived = s->mode.derives_anew && !planned->resume;
+    const bool is_derived = s->mode == PLAN_DERIVED && !planned->resume;
     const bool normalizes = run_has_batch_norm(planned);
 
     return (memory_limits){.of_host = !planned->options->reproducible,

@@ -2,6 +2,7 @@
 
 #include "support/arrays.h"
 #include "support/expect.h"
+#include "support/manual.h"
 
 #include <stdlib.h>
 
@@ -27,7 +28,7 @@ static tally_status take(tally_comm *comm, void *context)
     TALLY_TRY(tally_run_set(&run, "steps", "1"));
     TALLY_TRY(tally_run_set(&run, "batch", s->batch));
     TALLY_TRY(tally_run_set(&run, "accumulate", s->accumulate));
-    TALLY_TRY(tally_run_open(&run, comm));
+    TALLY_TRY(open_manual(&run, comm));
     TALLY_TRY(tally_run_train(&run));
     if (comm->rank == 0) {
         s->length = run.f->layout.length;

@@ -3,6 +3,7 @@
 #include "tally/run.h"
 
 #include "support/expect.h"
+#include "support/manual.h"
 
 typedef struct wish {
     const char *set[6][2]; /* name and value; ends with NULL */
@@ -18,7 +19,7 @@ static tally_status body(tally_comm *comm, void *context)
 
     for (size_t i = 0; !status && i < 6 && x->set[i][0]; i++)
         status = tally_run_set(&run, x->set[i][0], x->set[i][1]);
-    if (!status) status = tally_run_open(&run, comm);
+    if (!status) status = open_manual(&run, comm);
     if (!status) status = x->look(&run);
     tally_run_close(&run);
     return status;
@@ -84,7 +85,7 @@ static tally_status train(tally_comm *comm, void *context)
 
     for (size_t i = 0; !status && i < sizeof set / sizeof set[0]; i++)
         status = tally_run_set(&run, set[i][0], set[i][1]);
-    if (!status) status = tally_run_open(&run, comm);
+    if (!status) status = open_manual(&run, comm);
     if (!status) status = tally_run_train(&run);
     if (!status && comm->rank == 0) {
         for (size_t i = 0; i < 4096 && i < run.f->layout.length; i++)

@@ -6,6 +6,7 @@
 #include "data/augment/augment.h"
 #include "support/errand.h"
 #include "support/expect.h"
+#include "support/manual.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -36,7 +37,7 @@ static tally_status learn(tally_comm *c, void *context)
               "rule=adam rate=0.01 batch=16 steps=24");
 
     if (!status) status = errand_set(&run, l->how);
-    if (!status) status = tally_run_open(&run, c);
+    if (!status) status = open_manual(&run, c);
     if (!status) status = score_test(&run, &l->before);
     if (!status) status = tally_run_train(&run);
     if (!status && c->rank == 0) l->after = run.result.test_loss;

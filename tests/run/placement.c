@@ -7,6 +7,7 @@
 #include "run/usage.h"
 #include "support/errand.h"
 #include "support/expect.h"
+#include "support/manual.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -82,7 +83,7 @@ static tally_status train(tally_comm *all, void *context)
     TALLY_TRY(errand_set(&r, COMMON));
     TALLY_TRY(errand_set(&r, t->settings));
     TALLY_TRY(tally_run_set(&r, "out", t->out));
-    TALLY_TRY(tally_run_open(&r, c));
+    TALLY_TRY(open_manual(&r, c));
     if (r.comm != c || r.f->layout.length != WEIGHTS)
         return TALLY_FAIL(MISMATCH, "other ranks, or %zu weights", r.f->layout.length);
     memcpy(t->first[all->rank], r.w, sizeof t->last);

@@ -6,6 +6,7 @@
 #include "support/arrays.h"
 #include "support/errand.h"
 #include "support/expect.h"
+#include "support/manual.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -318,7 +319,7 @@ static tally_status score_digits(tally_comm *comm, void *context)
     TALLY_TRY(tally_run_set(&run, "model", "softmax"));
     TALLY_TRY(tally_run_set(&run, "data", "digits"));
     TALLY_TRY(tally_run_set(&run, "steps", "20"));
-    TALLY_TRY(tally_run_open(&run, comm));
+    TALLY_TRY(open_manual(&run, comm));
     TALLY_TRY(tally_run_train(&run));
     TALLY_TRY(tally_run_score(&run, TALLY_TEST, &score));
     for (uint64_t r = 0; r < run.source.test_count; r++) {

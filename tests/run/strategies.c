@@ -12,6 +12,7 @@
 #include "run/checkpoint/checkpoint.h"
 #include "run/usage.h"
 #include "support/errand.h"
+#include "support/manual.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -264,7 +265,7 @@ static tally_status train(tally_comm *c, void *context)
     if (!status) status = errand_set(&r, t->settings);
     if (!status && t->further) status = errand_set(&r, t->further);
     if (!status && t->out) status = tally_run_set(&r, "out", t->out);
-    if (!status) status = tally_run_open(&r, c);
+    if (!status) status = open_manual(&r, c);
     if (!status && c->rank == 0) {
         t->metric = r.metric;
         r.metric = add_metric;

@@ -4,6 +4,7 @@
 
 #include "comm/transport/sim/sim.h"
 #include "kernels/random/random.h"
+#include "support/manual.h"
 
 #include <assert.h>
 #include <math.h>
@@ -238,7 +239,7 @@ tally_status errand_body(tally_comm *c, void *context)
     if (!status) status = errand_set(&run, e->settings);
     if (!status && e->other_settings && c->rank == e->other_rank)
         status = errand_set(&run, e->other_settings);
-    if (!status) status = tally_run_open(&run, c);
+    if (!status) status = open_manual(&run, c);
     if (!status) status = e->use ? e->use(e, &run) : tally_run_train(&run);
     keep(&e->rank[c->rank], &run, status);
     tally_run_close(&run);

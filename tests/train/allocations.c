@@ -9,6 +9,8 @@
 
 #include "tally/tally.h"
 
+#include "support/manual.h"
+
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -110,7 +112,7 @@ static tally_status train(tally_comm *comm, void *context)
     TALLY_TRY(tally_run_set(&run, "rate", "0.001"));
     TALLY_TRY(tally_run_set(&run, "steps", "52"));
     TALLY_TRY(set_words(&run, t->words));
-    TALLY_TRY(tally_run_open(&run, comm));
+    TALLY_TRY(open_manual(&run, comm));
     run.after_step = count;
     TALLY_TRY(tally_run_train(&run));
     tally_run_close(&run);

@@ -8,6 +8,7 @@
 #include "tally/tally.h"
 
 #include "base/family.h"
+#include "support/manual.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -58,7 +59,7 @@ static tally_status train(tally_comm *comm, void *context)
         *value++ = '\0';
         TALLY_TRY(tally_run_set(&run, name, value));
     }
-    TALLY_TRY(tally_run_open(&run, comm));
+    TALLY_TRY(open_manual(&run, comm));
     run.score = skip_evaluation;
     TALLY_TRY(tally_run_train(&run));
     if (comm->rank == 0) {

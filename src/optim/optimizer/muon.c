@@ -53,9 +53,10 @@ static const tally_option options[] = {
     TALLY_OPTION(FLAG, muon, nesterov, "true", NULL, "use Nesterov momentum"),
     TALLY_OPTION(COUNT, muon, rounds, "5", "[1, 100]", "Newton-Schulz iterations"),
     TALLY_OPTION(REAL, muon, decay, "0", "[0, inf)", "decoupled weight decay"),
-    TALLY_OPTION(CHOICE, muon, tensors, "hidden", "hidden|all",
-                 "what is orthogonalized; hidden leaves embeddings, the output layer, "
-                 "biases and gains to AdamW"),
+    TALLY_OPTION(
+        CHOICE, muon, tensors, "hidden", "hidden|all",
+        "what is orthogonalized; hidden leaves embeddings, the output layer, "
+        "biases and gains to AdamW; all is the default with a program's own objective"),
     TALLY_OPTION(TEXT, muon, output, NULL, NULL,
                  "name of the output layer, or none; default: the model's last layer "
                  "with weights"),

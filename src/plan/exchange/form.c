@@ -20,10 +20,9 @@
 static bool may_set(const recipe *r, const char *name, const char *value)
 {
     const settings *s = r->settings;
-    const char *stored = r->facts->stored_exchange,
-               *complete = s->request.complete_specs;
+    const char *stored = r->facts->stored_exchange, *complete = s->complete_specs;
 
-    if ((s->request.is_resumed && tally_settings_stored(s, "exchange")) ||
+    if ((s->resume.is_resumed && tally_settings_stored(s, "exchange")) ||
         recipe_given(r, name).at ||
         (complete && plan_is_given(s, "exchange") &&
          tally_config_field_is_of(name, complete)))
@@ -52,14 +51,12 @@ static bool optimizer_takes_bits(const recipe *r)
 }
 
 /* Signum and signSGD name the papers' methods, as do the keys of Distributed Lion and of no momentum.
- * Without the strategy, only a full plan with an open optimizer has the default vote. */
+ * Without the strategy, only an open optimizer has the default vote. */
 static bool names_method(const recipe *r)
 {
     const settings *s = r->settings;
 
-    if (!plan_strategy_has(s, "adapted_vote") &&
-        (plan_is_given(s, "rule") || !s->request.has_full_plan))
-        return true;
+    if (!plan_strategy_has(s, "adapted_vote") && plan_is_given(s, "rule")) return true;
     return optimizer_takes_bits(r) &&
            (plan_is_given(s, "rule") || recipe_uses(r, "rule.beta2") ||
             !(recipe_number(r, "rule.beta") > 0));
@@ -77,7 +74,7 @@ static double vote_size(const recipe *r)
     if (r->has[CAP_worker_momentum] || r->has[CAP_orthogonal_updates])
         return MOMENTUM_VOTE_SIZE;
     if (!r->has[CAP_sign_updates]) return GRADIENT_VOTE_SIZE;
-    return r->settings->mode.derives &&
+    return r->settings->mode != PLAN_FIXED &&
                    synchronous_raises_vote_rate(r, r->facts->model.is_transformer)
                ? DERIVED_VOTE_SIZE
                : MOMENTUM_VOTE_SIZE;
@@ -89,7 +86,7 @@ static void choose_one_bit(recipe *r)
 {
     static const char reason[] = "one bit per weight, and random signs cancel";
 
-    if (!r->settings->mode.derives_anew || plan_is_given(r->settings, "rule") ||
+    if (r->settings->mode != PLAN_DERIVED || plan_is_given(r->settings, "rule") ||
         !r->has[CAP_pretrained_weights])
         return;
     set_key(r, "exchange.zero", "coin", reason);
@@ -156,7 +153,7 @@ static bool suits_owners(const recipe *r)
 {
     const double matrices = r->facts->model.matrices;
 
-    return r->settings->mode.derives_anew && r->workers >= 2 && matrices >= 2 &&
+    return r->settings->mode == PLAN_DERIVED && r->workers >= 2 && matrices >= 2 &&
            plan_count_senders(r) <= 2 * matrices && r->has[CAP_muon_matrices] &&
            r->has[CAP_low_distortion] &&
            !recipe_uses(
@@ -186,11 +183,9 @@ static void choose_replies(recipe *r)
 
 void plan_choose_exchange(recipe *r)
 {
-    const settings *s = r->settings;
-
     if (suits_two_levels(r))
         set_key(r, "exchange.levels", "2", "each host sends the sum of its ranks");
-    if (plan_is_given(s, "recipe") && s->resolved->recipe == RECIPE_FIXED) return;
+
     choose_replies(r);
     if (r->facts->rows > 0 ? plan_chooses_messages(r) : r->weights > 0)
         synchronous_choose_buckets(r);

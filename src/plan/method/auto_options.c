@@ -65,7 +65,7 @@ bool auto_fixed_flags(const settings *run, char *text, size_t size)
 
 bool auto_derives_recipe(const settings *plan)
 {
-    return plan->mode.derives_fully;
+    return plan->mode != PLAN_FIXED;
 }
 
 bool auto_knows_server(const settings *plan)

@@ -62,7 +62,7 @@ tally_status tally_remedy_apply(const tally_remedy *r, const settings *run,
 
     char flag[TALLY_LABEL_MOST], value[TALLY_CHOICE_TEXT_MOST];
 
-    *changed = (settings){.request = run->request, .job = run->job};
+    *changed = (settings){.resume = run->resume, .job = run->job};
 
     for (const setting *x = run->at; x < run->at + run->count; x++)
         if (!removes(r, x)) TALLY_TRY(tally_settings_add(changed, *x));

@@ -355,7 +355,7 @@ static tally_status resolve(settings *s, const tally_dropped *dropped)
 
 void tally_settings_fit_warmup(settings *s, uint64_t steps)
 {
-    if (s->job.resumes && steps && s->resolved->warmup > steps)
+    if (s->resume.is_resumed && steps && s->resolved->warmup > steps)
         s->resolved->warmup = steps;
     if (tally_settings_given(s, "warmup") && !s->job.only_evaluates) return;
     if (steps && s->resolved->warmup > steps / 10) s->resolved->warmup = steps / 10;

@@ -80,7 +80,7 @@ static void set_epochs(sizes *z, double batch)
                          : r->has[CAP_proximal_layers] ? NEEDED_STEPS
                                                        : MIN_RUN_STEPS;
     const double budgeted =
-        r->settings->mode.derives ? scaling_budget_epochs(r, min) : min;
+        r->settings->mode != PLAN_FIXED ? scaling_budget_epochs(r, min) : min;
 
     if (z->given_steps > 0) return;
     if (fabs(budgeted - min) > 0) {
@@ -112,7 +112,7 @@ static double count_samples(const sizes *z)
 static bool can_resize_batch(const sizes *z)
 {
     const bool follows_accumulation =
-        z->recipe->settings->mode.derives_anew && z->accumulate.value > 0;
+        z->recipe->settings->mode == PLAN_DERIVED && z->accumulate.value > 0;
 
     return z->batch.is_open && (z->accumulate.is_open || follows_accumulation) &&
            !(z->given_global_batch > 0) && !(z->given_steps > 0);
@@ -129,7 +129,7 @@ static void set_batch(sizes *z)
 {
     const recipe *r = z->recipe;
     const bool shares_base = plan_is_tabular(r) || r->kind == RECIPE_CLASSIFIER;
-    const bool follows_length = r->settings->mode.derives && can_resize_batch(z);
+    const bool follows_length = r->settings->mode != PLAN_FIXED && can_resize_batch(z);
     double batch =
         shares_base && !follows_length ? RECIPE_SMALL_BATCH : plan_default_batch(r);
 
@@ -201,7 +201,7 @@ static double one_rank_batch(const sizes *z, double critical)
     const recipe *r = z->recipe;
 
     if (r->kind != RECIPE_GENERAL || r->has[CAP_tabular] || sparse_applies(r) ||
-        !r->settings->mode.derives_anew)
+        r->settings->mode != PLAN_DERIVED)
         return 0;
     return round_batch(
         fmin(fmin(ONE_RANK_USES / r->facts->model.uses, max_local_batch(r)),
@@ -324,7 +324,7 @@ static void set_micro_batches(sizes *z)
 /* The stored options of a resumed run count as given, so only its flags show what the user chose. */
 bool plan_may_divide_batch(const settings *s)
 {
-    if (!s->request.is_resumed)
+    if (!s->resume.is_resumed)
         return !plan_is_given(s, "batch") && !plan_is_given(s, "accumulate");
     json_auto_t *flags = s->flags ? json_loads(s->flags, 0, NULL) : NULL;
 
@@ -388,7 +388,7 @@ static void apply_fixed(sizes *z)
     }
     if (r->kind != RECIPE_GENERAL || r->has[CAP_proximal_layers])
         set_epochs(z, global_batch(z));
-    if (r->settings->mode.limits_batch) limit_batch(z, MIN_RUN_STEPS);
+    if (plan_limits_batch(r)) limit_batch(z, MIN_RUN_STEPS);
 }
 
 static tally_status apply_rules(sizes *z)
@@ -398,7 +398,7 @@ static tally_status apply_rules(sizes *z)
     if (z->given_global_batch > 0 && !r->facts->only_evaluates &&
         plan_choice(r, "global_batch")->read)
         TALLY_TRY(divide_global_batch(z));
-    if (z->rows > 0 && r->settings->mode.derives)
+    if (z->rows > 0 && r->settings->mode != PLAN_FIXED)
         derive(z);
     else if (z->rows > 0)
         apply_fixed(z);
@@ -422,7 +422,7 @@ static sizes sizes_of(const recipe *r)
         (quantity){(double)o->accumulate, .is_open = !plan_is_given(s, "accumulate")};
     z.epochs = (quantity){(double)o->epochs, .is_open = !plan_is_given(s, "epochs")};
     if (z.batch.is_open && z.accumulate.is_open &&
-        (o->accumulate || o->global_batch || s->mode.derives)) {
+        (o->accumulate || o->global_batch || s->mode != PLAN_FIXED)) {
         z.batch.value *= fmax(z.accumulate.value, 1);
         z.accumulate.value = 1;
     }
@@ -474,7 +474,7 @@ tally_status plan_choose_batch(recipe *r)
     sizes z = sizes_of(r);
 
     TALLY_TRY(apply_rules(&z));
-    if (s->mode.derives_anew && z.batch.is_open) {
+    if (s->mode == PLAN_DERIVED && z.batch.is_open) {
         keep_if_restated(&z, true, false);
         keep_if_restated(&z, false, true);
         keep_if_restated(&z, true, true);

@@ -28,27 +28,6 @@ static bool keys_suit(const settings *s, const char *option, const char *member)
 
 /* ---- training with an optimizer ---- */
 
-static bool trains_model_on_data(const recipe *r)
-{
-    return plan_choice(r, "task")->read && !recipe_uses(r, "task") &&
-           !r->has[CAP_own_objective];
-}
-
-/* These options define the update or its learning rate themselves. */
-static bool changes_update(const recipe *r)
-{
-    return recipe_uses(
-        r,
-        "estimator prox batch_schedule rate_scaling trainer.damp trainer.compensate");
-}
-
-/* Whether the fixed defaults adapt to the job, as those of all-reduce do. */
-static bool is_standard_method(const recipe *r)
-{
-    return !changes_update(r) && !r->has[CAP_sgd_defaults] &&
-           !r->has[CAP_momentum_correction];
-}
-
 /* The plain SGD of a parameter server or a compressor stands for the default optimizer without its
  * momentum. */
 static bool is_general_default(const recipe *r, const tally_choice *optimizer)
@@ -78,8 +57,9 @@ static bool model_says_sync(const recipe *r)
     if (lines.at)
         return tally_clause_value(&(tally_clause){.words = lines}, "sync").at != NULL;
     return recipe_given(r, "model.sync").at &&
-           (!r->settings->mode.derives || plan_is_given(r->settings, "model.sync") ||
-            recipe_uses(r, "model.sync") || !gives_all_keys(r, "model"));
+           (r->settings->mode == PLAN_FIXED ||
+            plan_is_given(r->settings, "model.sync") || recipe_uses(r, "model.sync") ||
+            !gives_all_keys(r, "model"));
 }
 
 /* Why --recipe auto keeps the fixed defaults, or NULL.  has_rules: the optimizer has rules. */
@@ -94,10 +74,9 @@ static const char *why_fixed(const recipe *r, bool has_rules, bool rate_is_for_s
         return "this method is designed for plain SGD";
     if (changes_update(r)) return "the recipe has no rules for this method";
     if (!has_rules) return "the recipe has no rules for this optimizer";
-    if (!s->request.has_full_plan && (names_optimizer || gives_rate))
-        return "the program sets the optimizer or its learning rate";
-    s->mode.depends_on_rate = gives_rate && s->resolved->rate >= MIN_SGD_RATE;
-    return s->mode.depends_on_rate && rate_is_for_sgd
+
+    s->depends_on_rate = gives_rate && s->resolved->rate >= MIN_SGD_RATE;
+    return s->depends_on_rate && rate_is_for_sgd
                ? "this --lr is high enough to be meant for SGD"
                : NULL;
 }
@@ -109,17 +88,17 @@ static bool spreads_servers(const recipe *r)
     const settings *s = r->settings;
     const tally_attack_ops *attack = (const void *)plan_choice(r, "attack")->member;
 
-    return plan_is_new_option(s, "trainer") && !s->request.keeps_tensors &&
+    return plan_is_new_option(s, "trainer") &&
            recipe_number(r, "trainer.servers") > 1 && !r->has[CAP_private_files] &&
-           (!attack || attack->delay) && !s->job.is_elastic;
+           (!attack || attack->delay) && !s->job.keeps_ranks;
 }
 
 static void choose_for_optimizer(recipe *r, bool rate_is_for_sgd)
 {
     settings *s = r->settings;
-    plan_mode *mode = &s->mode;
+
     const tally_choice *optimizer = plan_choice(r, "rule"),
-                       *model = plan_choice(r, "model"), *rate = plan_choice(r, "rate");
+                       *model = plan_choice(r, "model");
     const bool is_named = plan_is_given(s, "rule");
     const bool is_general = !is_named && is_general_default(r, optimizer);
     const bool is_replaceable = is_general && keys_suit(s, "rule", adamw);
@@ -127,25 +106,21 @@ static void choose_for_optimizer(recipe *r, bool rate_is_for_sgd)
     const bool has_rules = is_general ? is_replaceable : plan_derives_rate(r);
     const bool is_auto = s->resolved->recipe == RECIPE_AUTO;
 
-    if (is_auto) mode->why_fixed = why_fixed(r, has_rules, rate_is_for_sgd);
-    mode->derives = is_auto ? !mode->why_fixed : s->resolved->recipe == RECIPE_DERIVED;
-    mode->derives_fully = mode->derives && s->request.has_full_plan;
-    mode->derives_anew =
-        mode->derives_fully && (!s->request.is_resumed || s->request.changes_method);
-    mode->limits_batch = !mode->derives && is_standard;
-    mode->limits_rate = !(mode->derives && is_replaceable) && !rate->given &&
-                        !rate->changed && r->has[CAP_momentum_sgd];
-    mode->is_table =
-        r->has[CAP_tabular] &&
-        (mode->derives || (is_standard && optimizer->strategy && !model->given));
-    if (mode->derives && is_replaceable)
+    if (is_auto) s->why_fixed = why_fixed(r, has_rules, rate_is_for_sgd);
+    const bool derives =
+        is_auto ? !s->why_fixed : s->resolved->recipe == RECIPE_DERIVED;
+
+    if (derives)
+        s->mode = s->resume.is_resumed && !s->resume.changes_method ? PLAN_STORED
+                                                                    : PLAN_DERIVED;
+    if (derives && is_replaceable)
         recipe_choose(r, "rule", adamw, "its learning rate can be derived");
     else if (is_replaceable && is_standard &&
              tally_implied_default(model->member, "rule").at)
         recipe_choose(r, "rule", NULL, "the model needs it under any strategy");
-    if (mode->derives || mode->is_table)
+    if (derives || plan_has_table_recipe(r))
         recipe_choose(r, "schedule", "cosine", "the last steps are small");
-    if (is_standard && (is_named ? has_rules && mode->derives_anew : mode->derives))
+    if (is_standard && (is_named ? has_rules && s->mode == PLAN_DERIVED : derives))
         server_choose_consistency(r);
     if (plan_is_new_option(s, "trainer") && r->has[CAP_server_ranks] &&
         r->has[CAP_owned_samples] && !recipe_uses(r, "trainer.servers")) {
@@ -190,8 +165,7 @@ static const char *why_admm_is_fixed(const recipe *r)
     if (has_trainer_defaults(s))
         return "--trainer is given instead of --strategy pdadmm";
     if (s->resolved->recipe == RECIPE_DERIVED) return NULL;
-    const bool accepts_near =
-        s->resolved->recipe == RECIPE_AUTO && s->request.has_full_plan;
+    const bool accepts_near = s->resolved->recipe == RECIPE_AUTO;
 
     return admm_is_hand_tuned(r, accepts_near)
                ? "the keys of --trainer are meant for them"
@@ -201,8 +175,7 @@ static const char *why_admm_is_fixed(const recipe *r)
 /* A resolved spec names its method and its variant, and stays as it is. */
 static bool has_open_admm_keys(const recipe *r)
 {
-    return r->settings->resolved->recipe != RECIPE_FIXED && r->has[CAP_parallel_admm] &&
-           !recipe_uses(r, "trainer.variant") &&
+    return r->has[CAP_parallel_admm] && !recipe_uses(r, "trainer.variant") &&
            !(recipe_given(r, "trainer.variant").at &&
              recipe_given(r, "trainer.method").at);
 }
@@ -217,11 +190,18 @@ static void choose_for_admm(recipe *r)
     const char *reason = why_admm_is_fixed(r);
 
     if (!reason) admm_choose_keys(r);
-    if (r->settings->resolved->recipe == RECIPE_AUTO)
-        r->settings->mode.why_fixed = reason;
+    if (r->settings->resolved->recipe == RECIPE_AUTO) r->settings->why_fixed = reason;
 }
 
 /* ---- all components ---- */
+
+static void choose_muon_tensors(recipe *r, const char *option, const char *key)
+{
+    if (r->has[CAP_own_objective] &&
+        tally_provides(plan_choice(r, option)->member, NULL, "muon_matrices"))
+        recipe_choose(r, key, "all",
+                      "the layers of a program's own objective are unknown");
+}
 
 /* The facts select the row server for --strategy async (plan.c), but its keys are resolved before them. */
 static tally_status choose_server_by_keys(settings *s)
@@ -237,11 +217,11 @@ static tally_status choose_server_by_keys(settings *s)
  * that may be meant for a member that the recipe chooses. */
 tally_status plan_choose_components(settings *s, bool rate_is_for_sgd)
 {
-
-    s->mode = (plan_mode){0};
+    s->mode = PLAN_FIXED;
+    s->why_fixed = NULL;
+    s->depends_on_rate = s->has_epoch_limit = false;
     s->derived_count = 0;
-    if (!tally_settings_given(s, "recipe") && !s->request.derives_precision)
-        return tally_settings_resolve(s);
+
     TALLY_TRY(choose_server_by_keys(s));
     s->is_provisional = true;
     const tally_status status = tally_settings_resolve(s);
@@ -250,10 +230,10 @@ tally_status plan_choose_components(settings *s, bool rate_is_for_sgd)
     TALLY_TRY(status);
     recipe r = recipe_of(s, NULL);
 
-    if (s->resolved->recipe != RECIPE_FIXED) {
-        if (has_open_admm_keys(&r)) choose_for_admm(&r);
-        if (trains_model_on_data(&r)) choose_for_optimizer(&r, rate_is_for_sgd);
-    }
+    if (has_open_admm_keys(&r)) choose_for_admm(&r);
+    if (trains_model_on_data(&r)) choose_for_optimizer(&r, rate_is_for_sgd);
+    choose_muon_tensors(&r, "rule", "rule.tensors");
+    choose_muon_tensors(&r, "outer", "outer.tensors");
     if (s->resolved->threads > 1 && rates_are_modeled(s->resolved))
         recipe_set_count(&r, "trainer.flops",
                          rates_of_threads(s->resolved->threads, 0).products,

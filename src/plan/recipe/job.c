@@ -18,12 +18,54 @@ bool plan_strategy_has(const settings *s, const char *word)
 
 bool plan_fits_server(const settings *s)
 {
-    return plan_strategy_has(s, "fitted_server") && plan_is_new(s);
+    return plan_strategy_has(s, "fitted_server") && !s->resume.is_resumed &&
+           !s->job.own_objective;
+}
+
+bool trains_model_on_data(const recipe *r)
+{
+    return plan_choice(r, "task")->read && !recipe_uses(r, "task") &&
+           !r->has[CAP_own_objective] && !r->settings->job.only_evaluates;
+}
+
+bool changes_update(const recipe *r)
+{
+    return recipe_uses(
+        r,
+        "estimator prox batch_schedule rate_scaling trainer.damp trainer.compensate");
+}
+
+bool is_standard_method(const recipe *r)
+{
+    return !changes_update(r) && !r->has[CAP_sgd_defaults] &&
+           !r->has[CAP_momentum_correction];
 }
 
 bool plan_chooses_messages(const recipe *r)
 {
-    return r->settings->mode.derives || r->settings->mode.limits_batch;
+    return r->settings->mode != PLAN_FIXED || plan_limits_batch(r);
+}
+
+bool plan_limits_batch(const recipe *r)
+{
+    return r->settings->mode == PLAN_FIXED && trains_model_on_data(r) &&
+           is_standard_method(r);
+}
+
+bool plan_limits_rate(const recipe *r)
+{
+    const tally_choice *rate = plan_choice(r, "rate");
+
+    return trains_model_on_data(r) && r->has[CAP_momentum_sgd] && !rate->given &&
+           !rate->changed;
+}
+
+bool plan_has_table_recipe(const recipe *r)
+{
+    return r->has[CAP_tabular] &&
+           (r->settings->mode != PLAN_FIXED ||
+            (plan_limits_batch(r) && plan_choice(r, "rule")->strategy &&
+             !plan_choice(r, "model")->given));
 }
 
 static bool has_member_of(const recipe *r, const tally_about *strategy,
@@ -49,7 +91,7 @@ double plan_preset_round(const recipe *r)
         if (!every || !has_member_of(r, strategy, "mix")) continue;
         if ((named &&
              tally_spec_member(&tally_strategy_family, named->value) == strategy) ||
-            (s->mode.derives_anew && has_member_of(r, strategy, "outer") &&
+            (s->mode == PLAN_DERIVED && has_member_of(r, strategy, "outer") &&
              has_member_of(r, strategy, "codec")))
             return strtod(every, NULL);
     }
@@ -65,7 +107,7 @@ static recipe_kind kind_of(const recipe *r)
                    ? RECIPE_HEAD
                    : RECIPE_CLASSIFIER;
     if (r->has[CAP_pretrained]) return RECIPE_LANGUAGE_MODEL;
-    if (r->settings->mode.is_table || plan_choice(r, "rule")->is_fallback)
+    if (plan_has_table_recipe(r) || plan_choice(r, "rule")->is_fallback)
         return RECIPE_TABLE;
     return plan_choice(r, "schedule")->is_fallback &&
                    plan_choice(r, "model")->implied_by

@@ -17,7 +17,7 @@ static bool is_length_open(const recipe *r)
     if (recipe_given(r, "schedule.restart").at &&
         recipe_number(r, "schedule.restart") < 1)
         return false;
-    return s->mode.derives_anew && r->kind == RECIPE_TABLE &&
+    return s->mode == PLAN_DERIVED && r->kind == RECIPE_TABLE &&
            !r->facts->only_evaluates && !r->facts->model.norm.values &&
            !plan_is_given(s, "epochs") && !s->resolved->steps &&
            !s->resolved->early_stop && r->has[CAP_annealing];
@@ -90,5 +90,5 @@ void plan_choose_length(recipe *r)
                      later);
     recipe_set_count(r, "epochs", limit,
                      "a limit, within which validation chooses the length");
-    r->settings->mode.has_epoch_limit = true;
+    r->settings->has_epoch_limit = true;
 }

@@ -23,14 +23,10 @@ static const char *why_exact(const recipe *r)
 /* Why the run needs float; NULL if auto suits it. */
 static const char *reason_for_float(const recipe *r)
 {
-    const settings *s = r->settings;
-
     if (sizeof(tally_real) > sizeof(float)) return "this is a double build";
     if (!plan_choice(r, "task")->read)
         return "only supervised training by gradients defaults to auto";
-    if (tally_settings_winner(s, "recipe") && s->resolved->recipe == RECIPE_FIXED &&
-        !r->has[CAP_pretrained_weights])
-        return "the default of --recipe fixed";
+
     return why_exact(r);
 }
 
@@ -38,7 +34,8 @@ void plan_choose_precision(recipe *r)
 {
     const char *reason = reason_for_float(r);
 
-    if (!r->settings->request.derives_precision || plan_choice(r, "compute")->given)
+    if (r->settings->resume.is_resumed || r->settings->job.only_evaluates ||
+        r->has[CAP_own_objective] || plan_choice(r, "compute")->given)
         return;
     recipe_choose(r, "compute", reason ? NULL : "auto",
                   reason ? reason : "the default for mini-batch gradients");

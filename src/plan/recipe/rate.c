@@ -42,13 +42,13 @@ static bool is_annealed(const recipe *r)
 static bool is_linear(const recipe *r)
 {
     return r->has[CAP_linear_model] ||
-           (r->settings->mode.derives && r->facts->model.matrices < 2);
+           (r->settings->mode != PLAN_FIXED && r->facts->model.matrices < 2);
 }
 
 /* The fixed recipe counts each one-hot feature. */
 static double count_inputs(const recipe *r)
 {
-    return r->settings->mode.derives ? r->facts->columns : r->facts->features;
+    return r->settings->mode != PLAN_FIXED ? r->facts->columns : r->facts->features;
 }
 
 /* A table tolerates little decay if it has little noise, or if its signal lies in small differences
@@ -57,7 +57,7 @@ static double max_table_decay(const recipe *r)
 {
     const ridge_facts ridge = r->facts->ridge;
 
-    return r->settings->mode.derives && ridge.penalty > 0
+    return r->settings->mode != PLAN_FIXED && ridge.penalty > 0
                ? fmin(DECAY_PER_PENALTY * ridge.penalty, DECAY_PER_NOISE * ridge.noise)
                : (double)INFINITY;
 }
@@ -74,14 +74,15 @@ static void set_table_decay(recipe *r)
     const double by_size =
         fmin(TABLE_DECAY * sqrt(count_inputs(r)) / f->rows, TABLE_MAX_DECAY);
     const double full = fmin(by_size, max_table_decay(r));
-    const double decay = r->settings->mode.derives
+    const double decay = r->settings->mode != PLAN_FIXED
                              ? full * fmin(f->model.width / TABLE_FULL_WIDTH, 1)
                              : full;
     const bool couples =
-        r->settings->mode.derives_anew &&
+        r->settings->mode == PLAN_DERIVED &&
         tally_options_find(plan_choice(r, "rule")->member, "coupled_decay");
 
-    if (r->settings->mode.derives ? is_linear(r) : !plan_choice(r, "model")->implied_by)
+    if (r->settings->mode != PLAN_FIXED ? is_linear(r)
+                                        : !plan_choice(r, "model")->implied_by)
         return;
     recipe_set(r, "rule.decay",
                !couples         ? decay
@@ -110,8 +111,8 @@ static void set_table_rate(recipe *r)
                     (is_linear(r) ? TABLE_LINEAR_RATE : TABLE_RATE) *
                         fmin(1, TABLE_WIDE_RATE / root),
                     "for a table of %.0f columns", count_inputs(r));
-    if (r->settings->mode.derives && !is_linear(r) && r->facts->ridge.penalty > 0 &&
-        r->facts->ridge.penalty < RECIPE_LOW_PENALTY)
+    if (r->settings->mode != PLAN_FIXED && !is_linear(r) &&
+        r->facts->ridge.penalty > 0 && r->facts->ridge.penalty < RECIPE_LOW_PENALTY)
         recipe_scale_rate(r, fmin(2 / fmin(root, TABLE_WIDE_RATE), 1),
                           "correlated columns");
     set_table_decay(r);
@@ -378,14 +379,14 @@ static bool needs_full_rate(const recipe *r)
 
 void plan_choose_rate(recipe *r)
 {
-    const plan_mode *mode = &r->settings->mode;
+    const plan_mode mode = r->settings->mode;
 
-    if (mode->derives && plan_derives_rate(r)) derive_rate(r);
-    if (mode->derives_anew && needs_full_rate(r))
+    if (mode != PLAN_FIXED && plan_derives_rate(r)) derive_rate(r);
+    if (mode == PLAN_DERIVED && needs_full_rate(r))
         recipe_choose(r, "schedule", "constant",
                       "a --lr below a third of the derived rate is small enough");
-    else if (mode->derives && (is_annealed(r) || long_run_weight(r) > 0))
+    else if (mode != PLAN_FIXED && (is_annealed(r) || long_run_weight(r) > 0))
         set_warmup(r);
-    if (!mode->derives && plan_choice(r, "rule")->is_fallback) set_table_rate(r);
-    if (mode->limits_rate) limit_momentum_rate(r);
+    if (mode == PLAN_FIXED && plan_choice(r, "rule")->is_fallback) set_table_rate(r);
+    if (plan_limits_rate(r)) limit_momentum_rate(r);
 }

@@ -37,15 +37,10 @@ bool plan_is_given(const settings *s, const char *option)
              tally_config_field_is_of(option, "batch accumulate"));
 }
 
-bool plan_is_new(const settings *s)
-{
-    return s->request.has_full_plan && !s->request.is_resumed;
-}
-
 bool plan_is_new_option(const settings *s, const char *option)
 {
-    return plan_is_new(s) ||
-           (s->request.changes_method && !tally_settings_stored(s, option));
+    return !s->resume.is_resumed ||
+           (s->resume.changes_method && !tally_settings_stored(s, option));
 }
 
 bool recipe_uses(const recipe *r, const char *names)
@@ -97,7 +92,7 @@ bool recipe_is_open(const recipe *r, const char *name)
 {
     const tally_choice *c = choice_of(r, name);
     const bool is_named = plan_is_given(r->settings, c->option->name);
-    const char *complete = r->settings->request.complete_specs;
+    const char *complete = r->settings->complete_specs;
 
     if (!strchr(name, '.')) return !is_named;
     if (is_named && complete && tally_config_field_is_of(name, complete)) return false;

@@ -44,6 +44,21 @@ typedef struct recipe {
 /* The recipe of a resolved run, before any rule. */
 recipe recipe_of(settings *s, const plan_facts *facts);
 
+bool trains_model_on_data(const recipe *r);
+
+/* Whether options define the update or its learning rate themselves. */
+bool changes_update(const recipe *r);
+
+/* Whether the fixed defaults adapt to the job, as those of all-reduce do. */
+bool is_standard_method(const recipe *r);
+
+/* Whether a fixed batch size, or the fixed rate of momentum SGD, is lowered for a job that it does not suit. */
+bool plan_limits_batch(const recipe *r);
+bool plan_limits_rate(const recipe *r);
+
+/* Whether the run has the base recipe of a table, under any strategy. */
+bool plan_has_table_recipe(const recipe *r);
+
 /* Whether the rules for messages apply. */
 bool plan_chooses_messages(const recipe *r);
 
@@ -73,10 +88,7 @@ const tally_choice *plan_choice(const recipe *r, const char *option);
 /* Whether a setting decides the option itself. */
 bool plan_is_given(const settings *s, const char *option);
 
-/* Whether the run begins, and has the full plan. */
-bool plan_is_new(const settings *s);
-
-/* The same for one option, which a resume that changes the method may derive again. */
+/* Whether the run begins, or a resume that changes the method derives the option again. */
 bool plan_is_new_option(const settings *s, const char *option);
 
 /* Whether any of these names, separated by spaces, differs from its default. */

@@ -35,8 +35,9 @@ bool plan_derives_rate(const recipe *r)
 
 bool scaling_applies(const recipe *r)
 {
-    return r->settings->mode.derives && !r->keeps_steps && takes_large_batches(r) &&
-           plan_derives_rate(r) && r->has[CAP_annealing] && r->kind != RECIPE_HEAD;
+    return r->settings->mode != PLAN_FIXED && !r->keeps_steps &&
+           takes_large_batches(r) && plan_derives_rate(r) && r->has[CAP_annealing] &&
+           r->kind != RECIPE_HEAD;
 }
 
 bool scaling_suits_muon(const recipe *r)

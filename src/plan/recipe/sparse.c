@@ -16,8 +16,8 @@ static bool gets_table(const recipe *r)
     const tally_config *o = r->settings->resolved;
     const plan_facts *f = r->facts;
 
-    if (!(f->entries > 0) || !plan_is_new(r->settings) || f->only_evaluates ||
-        o->recipe == RECIPE_FIXED || o->start || r->settings->request.keeps_tensors)
+    if (!(f->entries > 0) || r->settings->resume.is_resumed || f->only_evaluates ||
+        o->start)
         return false;
     if (r->has[CAP_sparse_table]) return true;
     return !recipe_uses(r, "task pipeline adapter freeze") &&
@@ -93,7 +93,7 @@ void sparse_choose_model(recipe *r)
 
 bool sparse_applies(const recipe *r)
 {
-    return r->settings->mode.derives && r->facts->model.table_width > 0;
+    return r->settings->mode != PLAN_FIXED && r->facts->model.table_width > 0;
 }
 
 /* The epochs of the first cycle, or of the whole run if nothing validates it.  From the second
@@ -113,9 +113,9 @@ void sparse_set_rate(recipe *r)
                     "%g / sqrt(%.0f nonzero features in a row)", SPARSE_RATE, entries);
     recipe_set(r, "rule.epsilon", SPARSE_EPSILON / plan_base_batch(r),
                "a large epsilon shortens the steps of rare features");
-    if (r->settings->mode.derives_anew && !plan_is_given(r->settings, "rule"))
+    if (r->settings->mode == PLAN_DERIVED && !plan_is_given(r->settings, "rule"))
         synchronous_adapt_to_row_votes(r);
-    if (f->model.matrices >= 2 && r->settings->mode.derives_anew)
+    if (f->model.matrices >= 2 && r->settings->mode == PLAN_DERIVED)
         recipe_set(
             r, "rule.decay",
             fmin(SPARSE_DECAY * sqrt(entries) / f->rows, TABLE_MAX_DECAY) *

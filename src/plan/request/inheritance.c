@@ -260,7 +260,7 @@ static tally_status omit_dropout(settings *s, const char *option, const char *ke
 
     if (!is_pair_loss(s->resolved->loss) || !value || !(strtod(value, NULL) > 0))
         return TALLY_OK;
-    s->request.omits_dropout = true;
+
     return tally_settings_set_from(s, spec->origin, NULL, key, "0");
 }
 

@@ -62,6 +62,7 @@ const char *tally_config_canonical(char field[TALLY_LABEL_MOST], const char *val
         snprintf(field, TALLY_LABEL_MOST, "model.backbone");
         return "frozen";
     }
+    if (strcmp(field, "recipe") == 0 && strcmp(value, "fixed") == 0) return "manual";
     if (family == &tally_clip_family && tally_text_real(value, &norm)) {
         snprintf(buffer, TALLY_SPEC_MOST, "norm:max=%s", value);
         return norm < 0 || norm > 0 ? buffer : "none";
@@ -274,7 +275,7 @@ tally_status tally_config_check_data(const settings *s)
     const setting *data = tally_settings_winner(s, "data");
     const char *out = s->resolved->out;
 
-    if (s->job.resumes || !data || !data->typed ||
+    if (s->resume.is_resumed || !data || !data->typed ||
         data->origin == TALLY_FROM_MANIFEST || (out && strcmp(out, data->typed) == 0))
         return TALLY_OK;
     return tally_config_check_data_name(s, data->typed);

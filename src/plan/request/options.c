@@ -44,9 +44,9 @@ static const tally_option options[] = {
                  "weight of each class in the training loss: balanced, or a list such "
                  "as 1,5"),
     TALLY_OPTION(
-        CHOICE, tally_config, recipe, "fixed", "fixed|auto|derived|manual",
+        CHOICE, tally_config, recipe, "auto", "manual|auto|derived",
         "whether defaults are derived from the data, model, strategy and ranks; "
-        "auto, which tally train uses: unless both --lr and --optimizer are given, or the command is meant for SGD; manual: what auto does then"),
+        "auto: unless both --lr and --optimizer are given, or the command is meant for SGD; manual, or fixed: what auto does then"),
     TALLY_OPTION(TEXT, tally_config, rule, "momentum", NULL,
                  "optimizer; some models and strategies have another default"),
     TALLY_OPTION(TEXT, tally_config, schedule, "constant", NULL,

@@ -19,6 +19,14 @@ const char *tally_settings_keep(settings *s, const char *text)
     return text ? tally_arena_adopt(&s->texts, strdup(text)) : NULL;
 }
 
+tally_status tally_settings_add(settings *s, setting x)
+{
+    TALLY_TRY(tally_arena_check(&s->texts, "an option"));
+    TALLY_TRY(tally_array_reserve(&s->at, &s->room, s->count + 1, sizeof x));
+    s->at[s->count++] = x;
+    return TALLY_OK;
+}
+
 /* Planning a run compares names a million times, and most differ at once. */
 static bool is_equal(const char *a, const char *b)
 {
@@ -59,13 +67,6 @@ const setting *tally_settings_winner(const settings *s, const char *name)
             (!best || s->at[i].origin >= best->origin))
             best = &s->at[i];
     return best;
-}
-
-bool tally_settings_has_auto_recipe(const settings *s)
-{
-    const setting *recipe = tally_settings_winner(s, "recipe");
-
-    return recipe && strcmp(recipe->value, "auto") == 0;
 }
 
 const char *tally_settings_stored(const settings *s, const char *name)
@@ -160,13 +161,7 @@ tally_status tally_settings_spec(const settings *s, const tally_option *o,
     if (length >= TALLY_SPEC_MOST)
         return TALLY_FAIL(OPTION, "%s has %d characters, expected at most %d", o->name,
                           length, TALLY_SPEC_MOST - 1);
-    /* With a program's own objective, Muon takes all tensors by default. */
-    if (s->selection.facts.own_objective &&
-        tally_settings_family(o->name) == &tally_rule_family &&
-        tally_spec_provides(&tally_rule_family, spec, "muon_matrices") &&
-        !tally_spec_has_key(spec, "tensors"))
-        snprintf(spec + length, TALLY_SPEC_MOST - (size_t)length, "%ctensors=all",
-                 strchr(spec, ':') ? ',' : ':');
+
     return TALLY_OK;
 }
 

@@ -10,14 +10,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-tally_status tally_settings_add(settings *s, setting x)
-{
-    TALLY_TRY(tally_arena_check(&s->texts, "an option"));
-    TALLY_TRY(tally_array_reserve(&s->at, &s->room, s->count + 1, sizeof x));
-    s->at[s->count++] = x;
-    return TALLY_OK;
-}
-
 static tally_status add_copy(settings *s, setting x)
 {
     x.where = tally_settings_keep(s, x.where);
@@ -64,7 +56,9 @@ tally_status tally_settings_set(settings *s, const char *name, const char *value
 tally_status tally_settings_copy(settings *to, const settings *from,
                                  bool (*wants)(const char *name))
 {
-    to->request = from->request;
+    to->resume = from->resume;
+    to->complete_specs = from->complete_specs;
+    to->isolates_rate = from->isolates_rate;
     to->job = from->job;
     to->flags = tally_settings_keep(to, from->flags);
     to->commands = tally_settings_keep(to, from->commands);

@@ -19,7 +19,6 @@
 
 #include "base/allocation.h"
 #include "plan/method/selection.h"
-#include "plan/mode.h"
 
 #include <jansson.h>
 
@@ -54,9 +53,39 @@ enum { DERIVED_VALUES_MAX = 64 };
 /* What is known about the job before any file is read. */
 typedef struct job_kind {
     bool own_objective; /* a program's, in place of a model */
-    bool resumes, only_evaluates;
-    bool is_elastic;
+    bool only_evaluates;
+    bool keeps_ranks;        /* their numbers must not change */
+    bool allows_fewer_hosts; /* some ranks may stay idle */
 } job_kind;
+
+/* What plan/resume has found out about a request. */
+typedef struct resume_state {
+    bool is_resumed;       /* its settings include the stored options */
+    bool changes_method;   /* except those that followed from another method */
+    bool is_repeated;      /* the run has seen this command */
+    bool is_outdated;      /* and a later one has changed one of its flags */
+    bool is_auto_resumed;  /* it has --auto-resume instead of --resume */
+    uint64_t command_hash; /* that names a return to an earlier checkpoint */
+} resume_state;
+
+/* The values of --recipe. */
+enum { RECIPE_MANUAL, RECIPE_AUTO, RECIPE_DERIVED };
+
+/* Where the options that no setting gives come from. */
+typedef enum plan_mode {
+    PLAN_FIXED,   /* the components' defaults, within limits for small jobs */
+    PLAN_DERIVED, /* the rules of plan/recipe */
+    PLAN_STORED   /* a checkpoint of a derived run; the rules add only what it lacks */
+} plan_mode;
+
+/* What a run warns of; 0: nothing. */
+typedef struct plan_warnings {
+    uint64_t useful_workers; /* the job is too small for more */
+    /* A --global-batch-size, and the number of batches that does not divide it. */
+    uint64_t wanted_batch, batches;
+    uint64_t divided_batch; /* of a rank, if it runs as micro-batches to save memory */
+    double higher_rate;     /* the derived one, if a far lower one is given */
+} plan_warnings;
 
 /* A zeroed one is empty. */
 typedef struct settings {
@@ -73,10 +102,17 @@ typedef struct settings {
     bool is_recorded[TALLY_CHOICES_MOST]; /* of each option: by tally_config_record */
     /* For each option, a message if its implied default was dropped in a conflict, or NULL. */
     const char *dropped[TALLY_CHOICES_MOST];
-    request_kind request;
-    const char *flags;    /* of the run's commands, as JSON (run/resume); or NULL */
+    resume_state resume;
+    const char *complete_specs; /* options whose given spec gets no derived keys */
+    bool isolates_rate;         /* a given learning rate changes no other option */
+    const char *flags;    /* that its run stores, as JSON; NULL until it is prepared */
     const char *commands; /* the hashes of those commands; or NULL */
     plan_mode mode;
+    const char *why_fixed; /* if --recipe auto keeps the fixed defaults; else NULL */
+    bool
+        depends_on_rate; /* --lr may be meant for SGD, which only the derived rate can tell */
+    bool
+        has_epoch_limit; /* validation chooses the length, and the epochs are only its limit */
     plan_warnings warnings;
     derived_value derived[DERIVED_VALUES_MAX];
     size_t derived_count;
@@ -93,9 +129,6 @@ tally_status tally_settings_set_from(settings *s, tally_origin origin,
 
 /* The same from the command line or a program. */
 tally_status tally_settings_set(settings *s, const char *name, const char *value);
-
-/* Adds a checked setting whose texts s already owns. */
-tally_status tally_settings_add(settings *s, setting x);
 
 /* Adds the settings that `wants` approves of (NULL: all), with their origins. */
 tally_status tally_settings_copy(settings *to, const settings *from,
@@ -135,6 +168,9 @@ uint64_t tally_description_count(const json_t *description, const char *option);
 /* A copy of text, which may be NULL, that lives as long as s.  Without memory, s->texts has failed. */
 const char *tally_settings_keep(settings *s, const char *text);
 
+/* Adds a checked setting whose texts s already owns. */
+tally_status tally_settings_add(settings *s, setting x);
+
 /* The option of a tally_config with exactly that name, or NULL. */
 const tally_option *tally_settings_option(const char *name);
 
@@ -146,8 +182,6 @@ const tally_family *tally_settings_family(const char *name);
 
 /* The setting of that name which wins, or NULL. */
 const setting *tally_settings_winner(const settings *s, const char *name);
-
-bool tally_settings_has_auto_recipe(const settings *s);
 
 /* "beta2" if x is a key of that option, such as rule.beta2; else NULL. */
 const char *tally_setting_key(const setting *x, const char *option);

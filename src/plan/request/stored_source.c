@@ -232,7 +232,7 @@ bool stored_source_reads(const settings *s, const char *path, bool has_hint,
     char earlier[TALLY_PATH_MOST];
 
     if (!stored || !read_main_path(stored, earlier)) return false;
-    if (s->request.is_resumed || provides(stored, "graph_nodes")) return true;
+    if (s->resume.is_resumed || provides(stored, "graph_nodes")) return true;
     if (provides(stored, "tabular") && !has_hint)
         return !tally_name_is_of(path, provides(stored, "csv_columns")
                                            ? TALLY_LIBSVM_EXTENSIONS
@@ -240,6 +240,12 @@ bool stored_source_reads(const settings *s, const char *path, bool has_hint,
                stored_source_has_moved(stored, path, status);
     return is_folder(path, status) ? is_same_file(earlier, path, status)
                                    : stored_source_has_moved(stored, path, status);
+}
+
+/* An evaluation has no flags to store. */
+static bool starts_run(const settings *s)
+{
+    return s->flags && !s->resume.is_resumed;
 }
 
 /* Whether a key holds for the moved data; a file that has moved with it gets its new path.  An evaluation
@@ -256,13 +262,13 @@ static bool keeps(const settings *s, const char *key, char value[TALLY_PATH_MOST
         (exists(value, status) || rebase(value, whole(earlier), whole(path), status) ||
          rebase(value, parent_of(earlier), parent_of(path), status));
 
-    if (s->request.is_resumed) return true;
+    if (s->resume.is_resumed) return true;
     if (!has_rows(stored))
         return is_among(key, format_keys) || (is_same_file(earlier, path, status) &&
                                               (is_held_out ? is_number : is_file));
     if (!is_file) return true;
     if (!is_held_out) return is_found || !strpbrk(value, "./");
-    return is_found && has_same_name(earlier, path) && !s->request.has_full_plan;
+    return is_found && has_same_name(earlier, path) && !starts_run(s);
 }
 
 /* A new run takes the stored keys only if the path alone cannot be read. */
@@ -289,9 +295,8 @@ tally_status stored_source_move(const settings *s, const char *path,
 
     snprintf(spec, TALLY_SPEC_MOST, "%s", source->name);
     TALLY_TRY(add_pair(spec, main_key, path));
-    if (!s->request.is_resumed &&
-        ((s->request.has_full_plan && !lacks_companion(s, path)) ||
-         !stored_source_has_moved(stored, path, &status)))
+    if (!s->resume.is_resumed && ((starts_run(s) && !lacks_companion(s, path)) ||
+                                  !stored_source_has_moved(stored, path, &status)))
         return status;
     for (const tally_option *o = source->options; o->name; o++)
         if (o->name != main_key && read_value(stored, o->name, value) &&

@@ -202,7 +202,7 @@ static tally_status forget_outdated(const method_switch *w, const outdated *all,
         }
     for (const outdated *o = all; o < all + count; o++) {
         if (!o->applies) continue;
-        r->request->request.changes_method = true;
+        r->request->resume.changes_method = true;
         method_forget(r->description, o->dropped);
         method_forget(r->description, o->derived);
         json_object_foreach(r->flags, name, value)

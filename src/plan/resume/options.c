@@ -225,7 +225,7 @@ static void keep_stored_strategy(settings *s, const json_t *description)
     const setting *given = tally_settings_winner(s, "strategy");
 
     if (!given || !tally_settings_stored(s, "trainer") ||
-        !tally_settings_stored(s, "recipe") ||
+
         !method_has_strategy(description, NULL,
                              tally_spec_member(&tally_strategy_family, given->value)))
         return;
@@ -280,10 +280,7 @@ static tally_status load_options(settings *s, const char *folder,
     remove_repeated(s, changed);
     TALLY_TRY(plugins_explain(tally_settings_read(s, folder, description, is_restored),
                               description));
-    s->request = (request_kind){.has_full_plan = true,
-                                .is_resumed = true,
-                                .changes_method = s->request.changes_method,
-                                .allows_fewer_hosts = s->request.allows_fewer_hosts};
+    s->resume.is_resumed = true;
     s->inherits_micro_batches = false;
     if (!s->commands && json_object_get(description, "commands"))
         s->commands =
@@ -352,10 +349,10 @@ tally_status resume_command(settings *s, const char *folder, const json_t *descr
     s->commands = tally_settings_keep(s, tally_strbuf_text(&commands).at);
     TALLY_TRY(is_repeated ? apply_repeated(s, folder, description, kind, flags)
                           : apply_flags(s, folder, description));
-    s->request.is_repeated = is_repeated;
+    s->resume.is_repeated = is_repeated;
     json_auto_t *now = json_loads(s->flags, 0, NULL), *lost = changed_flags(flags, now);
 
-    s->request.is_outdated =
+    s->resume.is_outdated =
         is_repeated && json_object_size(lost) > reads_model_file(flags, "model");
     return TALLY_OK;
 }

@@ -21,25 +21,25 @@ static bool follows_facts(const settings *s, const recipe *r, const char *name)
         [RECIPE_HEAD] = "batch epochs",
         [RECIPE_CLASSIFIER] = "batch epochs",
         [RECIPE_LANGUAGE_MODEL] = ""};
-    const plan_mode *mode = &r->settings->mode;
+    const bool derives = r->settings->mode != PLAN_FIXED;
     const bool resizes =
-        s->resolved->global_batch || (mode->limits_batch && !s->resolved->steps);
+        s->resolved->global_batch || (plan_limits_batch(r) && !s->resolved->steps);
 
     if (strcmp(name, "exchange") == 0 &&
         tally_derived_find(r->settings, "exchange.feedback"))
-        return mode->derives && tally_settings_strategy(s, name);
+        return derives && tally_settings_strategy(s, name);
     if (tally_config_field_is_of(name, "mix codec outer exchange"))
-        return (mode->derives || mode->depends_on_rate) &&
+        return (derives || r->settings->depends_on_rate) &&
                tally_settings_strategy(s, "mix") && tally_settings_strategy(s, name);
     return tally_config_field_is_of(name, by_kind[r->kind]) ||
-           (mode->derives &&
+           (derives &&
             tally_config_field_is_of(name, "rule rate schedule warmup batch epochs")) ||
            (tally_selection_has(&s->selection, "proximal_layers") &&
             strcmp(name, "epochs") == 0) ||
-           (mode->depends_on_rate &&
+           (r->settings->depends_on_rate &&
             tally_config_field_is_of(
                 name, "rule schedule warmup batch epochs consistency")) ||
-           (mode->limits_rate && strcmp(name, "rate") == 0) ||
+           (plan_limits_rate(r) && strcmp(name, "rate") == 0) ||
            (resizes && strcmp(name, "batch") == 0);
 }
 

@@ -57,7 +57,6 @@ tally_status tally_settings_take(settings *s, tally_origin origin,
             return TALLY_FAIL(FORMAT, "option %s is not a string", o->name);
         TALLY_TRY(tally_settings_set_from(s, origin, NULL, o->name,
                                           json_string_value(value)));
-        s->request.is_copy = true;
     }
     return TALLY_OK;
 }

@@ -47,7 +47,7 @@ static bool describe(const tally_about *strategy, const settings *request,
         tally_text_append(v->note, sizeof v->note, &used,
                           "the recipe adapts it to a short run");
     if (strcmp(v->text, preset) != 0)
-        tally_text_append(v->note, sizeof v->note, &used, "%swith --recipe fixed: %s",
+        tally_text_append(v->note, sizeof v->note, &used, "%swith --recipe manual: %s",
                           used ? "; " : "", preset);
     return true;
 }
@@ -76,8 +76,8 @@ size_t plan_describe_preset(const tally_about *strategy,
 const char *plan_note_on_defaults(const tally_about *member)
 {
     if (tally_provides(member, NULL, "parallel_admm"))
-        return "The defaults are those of --recipe fixed; tally train --dry-run shows the derived ones.";
+        return "The defaults are those of --recipe manual; tally train --dry-run shows the derived ones.";
     if (tally_provides(member, NULL, "derived_rate"))
-        return "The defaults are those of --recipe fixed; tally train derives the learning rate and adapts the keys.";
+        return "The defaults are those of --recipe manual; tally train derives the learning rate and adapts the keys.";
     return NULL;
 }

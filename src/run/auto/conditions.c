@@ -61,17 +61,16 @@ bool auto_may_follow_timings(const auto_conditions *c)
 {
     const tally_config *o = c->request->options;
 
-    return o->recipe != RECIPE_FIXED && !c->request->objective && o->pipeline == 1 &&
-           c->job.network.nodes > 1 && !tally_config_says(c->request, "balance") &&
+    return !c->request->objective && o->pipeline == 1 && c->job.network.nodes > 1 &&
+           !tally_config_says(c->request, "balance") &&
            strcmp(o->batch_shares, "none") == 0 &&
            !(c->comm && tally_provides(&c->comm->ops->about, NULL, "virtual_ranks"));
 }
 
 bool auto_has_fixed_length(const auto_conditions *c)
 {
-    return !c->facts ||
-           !((const settings *)c->request->config)->request.has_full_plan ||
-           c->request->options->steps || tally_config_says(c->request, "epochs");
+    return !c->facts || c->request->objective || c->request->options->steps ||
+           tally_config_says(c->request, "epochs");
 }
 
 int auto_count_hosts(const auto_conditions *c)
@@ -137,7 +136,7 @@ static bool suits_local_steps(const tally_run *base)
                tally_spec_member(&tally_rule_family, base->options->rule), "beta2") &&
            !has(base, "whole_vector_update") && !has(base, "sign_updates") &&
            !has(base, "tabular") &&
-           !((const settings *)base->config)->mode.has_epoch_limit &&
+           !((const settings *)base->config)->has_epoch_limit &&
            !has(base, "class_weights") && !has(base, "pretrained_weights");
 }
 

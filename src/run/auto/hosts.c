@@ -22,12 +22,12 @@
 
 void auto_allow_fewer_hosts(tally_run *run)
 {
-    ((settings *)run->config)->request.allows_fewer_hosts = true;
+    ((settings *)run->config)->job.allows_fewer_hosts = true;
 }
 
 bool auto_allows_fewer_hosts(const tally_run *run)
 {
-    return run->config && ((const settings *)run->config)->request.allows_fewer_hosts;
+    return run->config && ((const settings *)run->config)->job.allows_fewer_hosts;
 }
 
 static tally_comm *job_of(const tally_run *run)

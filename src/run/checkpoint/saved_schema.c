@@ -67,8 +67,7 @@ static tally_status extract(tally_saved_schema *m, const tally_run *run,
     m->holds_out = split_seed != NULL;
     m->has_same_data =
         is_same_source(tally_json_text_at(options, "data"), run->options->data);
-    snprintf(m->exchange, sizeof m->exchange, "%s",
-             tally_json_text_at(options, "exchange"));
+
     m->order = strtoull(tally_json_text_at(description, "blocks"), NULL, 16);
     m->is_unchecked = json_object_get(description, UNCHECKED_DATA_KEY) != NULL;
     m->skips_validation = (run->resume || run->like || m->has_same_data) &&

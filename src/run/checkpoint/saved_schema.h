@@ -19,8 +19,8 @@ typedef struct tally_saved_schema {
     bool skips_validation;         /* it has trained on rows that are now held out */
     bool fixes_holdout;  /* it gives the initial weights, and had the same samples */
     bool shares_holdout; /* and the new run validates on what it has held out */
-    char exchange[PLAN_EXCHANGE_MAX]; /* its --exchange */
-    char shards[64];                  /* its --shards */
+
+    char shards[64]; /* its --shards */
 } tally_saved_schema;
 
 /* Reads the schema of the run that is resumed, supplies the initial weights, or is

@@ -18,10 +18,9 @@ tally_status run_open_settings(tally_run *run)
     settings *s = run->config ? run->config : tally_allocate(1, sizeof *s);
 
     if (!s) return TALLY_FAIL(MEMORY, "no memory for the options");
-    s->job = (job_kind){.own_objective = run->objective,
-                        .resumes = run->resume,
-                        .only_evaluates = run->like,
-                        .is_elastic = getenv(TALLY_SUPERVISION)};
+    s->job.own_objective = run->objective;
+    s->job.only_evaluates = run->like;
+    s->job.keeps_ranks |= getenv(TALLY_SUPERVISION) != NULL;
     run->config = s;
     return TALLY_OK;
 }

@@ -43,9 +43,7 @@ tally_status tally_precision_agree(tally_run *run, tally_status earlier)
      * given another precision than the others: that is reported later. */
     settings *s = run->config;
 
-    if (!s || !(s->request.has_full_plan || tally_settings_has_auto_recipe(s) ||
-                tally_settings_winner(s, "compute")))
-        return earlier;
+    if (!s || (run->objective && !tally_settings_winner(s, "compute"))) return earlier;
     if (earlier)
         return tally_agree(run->comm, earlier); /* as the others do in the gather */
     unsigned faster = candidates(s);

@@ -50,7 +50,7 @@ static bool is_too_short_for_compressor(const tally_run *run)
     /* A table's learning rate is low, and stale gradients lower it further. */
     const bool is_slow = has(run, "tabular") && has(run, "update_per_push");
 
-    if (!r.settings->mode.derives) return false;
+    if (r.settings->mode == PLAN_FIXED) return false;
     if (has(run, "high_distortion")) return run->steps < SHORT_RUN_STEPS;
     if (has(run, "mix")) /* CHOCO */
         return !has(run, "averaged_rounds") && run->workers > MAX_LOCAL_WORKERS &&
@@ -65,7 +65,7 @@ static bool has_coarse_scale(const tally_run *run)
     static const double max_threshold = 0.01, max_block = 1024;
     const recipe r = recipe_of(run->config, NULL);
 
-    return r.settings->mode.derives && !has(run, "mix") &&
+    return r.settings->mode != PLAN_FIXED && !has(run, "mix") &&
            (recipe_number(&r, "codec.threshold") > max_threshold ||
             (has(run, "scaled_signs") && recipe_number(&r, "codec.block") > max_block));
 }
@@ -93,7 +93,7 @@ static void check_local_steps(const tally_run *run)
 {
     const settings *s = run->config;
 
-    if (!s->mode.derives || has(run, "pretrained_weights")) return;
+    if (s->mode == PLAN_FIXED || has(run, "pretrained_weights")) return;
     if (has(run, "worker_steps") && !has(run, "asynchronous_rounds"))
         warn(run, "this consistency model learns more slowly than the default",
              "use --consistency lookahead");
@@ -110,7 +110,7 @@ static void check_recipe(const tally_run *run)
 {
     const settings *s = run->config;
 
-    if (s->mode.why_fixed && !plan_is_given(s, "rate") && !plan_is_given(s, "rule") &&
+    if (s->why_fixed && !plan_is_given(s, "rate") && !plan_is_given(s, "rule") &&
         (has(run, "mix") || has(run, "codec") || has(run, "server_ranks")))
         warn(run, "no learning rate is derived for this method",
              "give --lr, which tally tune can find");
@@ -138,7 +138,7 @@ static void check_language_model(const tally_run *run)
                             !has(run, "orthogonal_updates") &&
                             run->steps < CATCH_UP_STEPS;
 
-    if (!r.settings->mode.derives || !has(run, "tokens") ||
+    if (r.settings->mode == PLAN_FIXED || !has(run, "tokens") ||
         has(run, "pretrained_weights"))
         return;
     if (has(run, "update_per_push") && has(run, "coarse_messages"))

@@ -80,7 +80,7 @@ void run_print_recipe_differences(FILE *to, const tally_run *run)
     tally_run request = {.objective = run->objective}, plain = {0};
     differences d = {to};
 
-    if (!run->config || !plan_is_new(run->config)) return;
+    if (!run->config || run->resume) return;
     if (!tally_config_copy(&request, run, NULL) && remove_method(request.config) &&
         !run_plan_compute(&request, &run_internals_of(run)->facts, NULL, &plain))
         for (const tally_option *o = tally_config_about.options; o->name; o++)

@@ -66,12 +66,6 @@ static model_facts describe_model(const tally_run *run, const plan_facts *facts)
     return model;
 }
 
-double plan_sample_activations(const tally_run *run, const plan_facts *facts)
-{
-    return facts->model.activations > 0 ? facts->model.activations
-                                        : describe_model(run, facts).activations;
-}
-
 static double count_held_out(const tally_run *run)
 {
     double size = 0;
@@ -109,8 +103,7 @@ static bool uses_ridge(const tally_run *run)
 {
     const recipe r = recipe_of(run->config, NULL);
 
-    return r.settings->request.has_full_plan && run->options->recipe != RECIPE_FIXED &&
-           !run->like && r.has[CAP_tabular] &&
+    return !run->like && r.has[CAP_tabular] &&
            !(r.has[CAP_sparse_features] && tally_sparse_source_of(&run->source)) &&
            !r.has[CAP_unscaled_features] && !r.has[CAP_block_order];
 }
@@ -137,7 +130,7 @@ plan_facts plan_facts_of(const tally_run *run)
         facts.unused = tally_graph_unused_share(run->source.schema);
     facts.has_validation_files = run->source.validate_count > 0;
     facts.held_out = count_held_out(run);
-    if (run->options->recipe != RECIPE_FIXED) facts.model = describe_model(run, &facts);
+    if (!run->objective) facts.model = describe_model(run, &facts);
     if (run->options->batch_norm == BATCH_NORM_AUTO)
         facts.model.norm = run_batch_norm_facts(run);
     if (uses_ridge(run))

@@ -8,7 +8,4 @@
 /* The facts of a run with an open trainer and data, without the limits that the ranks agree on.  Local. */
 plan_facts plan_facts_of(const tally_run *run);
 
-/* model_facts.activations, also under a fixed recipe, whose facts lack it.  Local. */
-double plan_sample_activations(const tally_run *run, const plan_facts *facts);
-
 #endif

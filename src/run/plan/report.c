@@ -65,7 +65,7 @@ static void warn_of_size(const tally_run *run)
 
     if (!(r.facts->model.weights > 0)) return;
     warn_of_small_model(run, &r);
-    if (r.settings->mode.why_fixed && !run->options->warmup &&
+    if (r.settings->why_fixed && !run->options->warmup &&
         scaling_long_run_weight(&r, samples) > 0)
         run_warn(
             run,
@@ -117,7 +117,7 @@ static bool has_lost_quantization(const tally_run *run)
 {
     const settings *s = run->config;
 
-    return is_pdadmm(run) && s->mode.why_fixed && plan_is_given(s, "strategy") &&
+    return is_pdadmm(run) && s->why_fixed && plan_is_given(s, "strategy") &&
            admm_job_of(run).hosts > 1 && could_quantize(run);
 }
 
@@ -138,12 +138,12 @@ void plan_warn(const tally_run *run)
                  " of a rank's %" PRIu64
                  " samples at a time; --recompute may allow more",
                  run->options->batch, s->warnings.divided_batch);
-    if (s->request.is_outdated)
+    if (s->resume.is_outdated)
         run_warn(
             run,
             "the run has seen this command before, so it changes nothing and later changes stay; to apply its flags again, add another, such as --seed %" PRIu64,
             run->options->seed);
-    else if (s->request.is_repeated)
+    else if (s->resume.is_repeated)
         run_say(run, "the run has seen this command before, so it changes nothing");
     if (run->resume) warn_of_kept_seed(run);
     if (run->resume || run->like) return;
@@ -155,7 +155,7 @@ void plan_warn(const tally_run *run)
             "the given --trainer options turn off pdADMM's recipe and its quantization, so the layers send floats between hosts; add --recipe derived, or --trainer.quantize change --trainer.bits %d",
             ADMM_DEFAULT_BITS);
     if (run->options->recipe == RECIPE_DERIVED &&
-        !tally_selection_has(&s->selection, "parallel_admm") && !s->mode.derives)
+        !tally_selection_has(&s->selection, "parallel_admm") && s->mode == PLAN_FIXED)
         run_warn(
             run,
             "--recipe derived has no effect: it is for supervised training with an optimizer");
@@ -187,6 +187,17 @@ static void print_admm_alternatives(FILE *to, const tally_run *run)
             other.sample_speedup, job.hosts > 1 ? " at 1 Gbit/s" : "");
 }
 
+/* Whether the dropout is set, though no flag gives it. */
+static bool omits_dropout(const settings *s)
+{
+    json_auto_t *flags = json_loads(s->flags, 0, NULL);
+
+    for (const setting *x = s->at; x < s->at + s->count; x++)
+        if (strstr(x->name, ".dropout") && !json_object_get(flags, x->name))
+            return true;
+    return false;
+}
+
 void plan_print_notes(FILE *to, const tally_run *run)
 {
     const settings *s = run->config;
@@ -198,9 +209,9 @@ void plan_print_notes(FILE *to, const tally_run *run)
                 s->warnings.divided_batch, run->options->batch,
                 run->options->accumulate);
     if (!s || run->resume) return;
-    if (s->mode.why_fixed)
+    if (s->why_fixed)
         fprintf(to, "fixed defaults, since %s; --recipe derived derives the others\n",
-                s->mode.why_fixed);
+                s->why_fixed);
     if (is_pdadmm(run)) print_admm_alternatives(to, run);
     if (s->warnings.higher_rate > 0)
         fprintf(
@@ -229,6 +240,6 @@ void plan_print_notes(FILE *to, const tally_run *run)
         fputs(
             "an attacker falsifies the sum of its host; --exchange.levels 1 gives each rank its own vote or message\n",
             to);
-    if (s->request.omits_dropout)
+    if (omits_dropout(s))
         fputs("the dropout of --init-from is not used with a preference loss\n", to);
 }

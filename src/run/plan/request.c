@@ -9,6 +9,8 @@
 #include "run/config/config.h"
 #include "run/footprint.h"
 
+#include <string.h>
+
 tally_status request_prepare(tally_run *request)
 {
     json_auto_t *description = NULL;
@@ -61,30 +63,25 @@ bool request_gives_optimizer_or_rate(const tally_run *request)
 {
     const settings *s = request->config;
 
-    return tally_settings_has_auto_recipe(s) &&
+    return (!tally_settings_winner(s, "recipe") ||
+            strcmp(tally_settings_winner(s, "recipe")->value, "auto") == 0) &&
            (tally_settings_winner(s, "rule") || tally_settings_winner(s, "rate"));
 }
 
-/* Only a run with the full plan stores its flags. */
 tally_status request_prepare_program(tally_run *run)
 {
-    const settings *s = run->config;
     json_auto_t *description = NULL;
 
-    if (!s || !tally_settings_has_auto_recipe(s) || s->request.has_full_plan ||
-        s->request.is_copy || run->objective)
-        return run_plan_resolve(run);
-    if (!run->resume) {
-        TALLY_TRY(request_prepare(run));
-        ((settings *)run->config)->request.keeps_tensors = true;
-        return TALLY_OK;
-    }
+    TALLY_TRY(run_open_settings(run));
+    settings *s = run->config;
+
+    if (s->flags || run->like) return run_plan_resolve(run);
+    s->job.keeps_ranks = true;
+    if (!run->resume) return request_prepare(run);
     TALLY_TRY(tally_description_find(&description, run->resume));
-    return json_object_get(description, "flags")
-               ? run_show_options(run,
-                                  request_resume_program(run->config, run->resume,
-                                                         description, run->comm->size))
-               : run_plan_resolve(run);
+    if (!description) return run_plan_resolve(run);
+    return run_show_options(
+        run, request_resume_program(s, run->resume, description, run->comm->size));
 }
 
 tally_status request_hand_over(const tally_run *request, tally_run *run,

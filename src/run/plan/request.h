@@ -15,8 +15,8 @@
 /* Resolves the request for a new run, with the program's defaults and what --init-from passes on. */
 tally_status request_prepare(tally_run *request);
 
-/* Resolves a run that is being opened, once run->resume is final.  A program with recipe=auto gets
- * a command's request, unless it has its own objective or resumes a run that began without one. */
+/* Resolves a run that is being opened, once run->resume is final.  The settings of a program are
+ * prepared like those of a command. */
 tally_status request_prepare_program(tally_run *run);
 
 /* Whether it has --recipe auto, and gives the optimizer or the learning rate. */

@@ -107,7 +107,7 @@ tally_status first_start_auto_resume(tally_run *request, const char *folder,
     if (!*folder) return TALLY_FAIL(OPTION, "--auto-resume needs the name of a folder");
     if (!first_start_output(request))
         TALLY_TRY(tally_run_set(request, "out", tally_mirror_original(folder)));
-    ((settings *)request->config)->request.is_auto_resumed = true;
+    ((settings *)request->config)->resume.is_auto_resumed = true;
     if (resumes) *resume = first_start_output(request);
     return TALLY_OK;
 }
@@ -121,7 +121,7 @@ static bool names_problem(const tally_run *request)
         named ? (const void *)tally_spec_member(&tally_trainer_family, named->value)
               : NULL;
 
-    return s->request.is_auto_resumed || request->objective ||
+    return s->resume.is_auto_resumed || request->objective ||
            tally_settings_given(s, "data") || tally_settings_given(s, "task") ||
            (trainer && trainer->objective);
 }

@@ -55,7 +55,7 @@ static void choose_for_shards(const tally_run *run, batch_weighting *w)
 {
     const tally_selection *s = &((const settings *)run->config)->selection;
 
-    w->weighs_shards = w->is_of_dataset && !tally_selection_has(s, "aggregate") &&
+    w->weighs_shards = !tally_selection_has(s, "aggregate") &&
                        !tally_selection_has(s, "estimator") &&
                        !tally_selection_has(s, "federated_rounds");
     w->mix_weighs_shards = tally_selection_has(s, "averaged_rounds");
@@ -66,10 +66,8 @@ tally_status run_choose_weighting(tally_run *run)
     batch_weighting *w = &run_internals_of(run)->weighting;
 
     if (!run->f->source || run->like) return TALLY_OK;
-    run->learner->balances_tokens =
-        run->options->recipe != RECIPE_FIXED && token_balance_suits(&run->source);
-    w->is_of_dataset =
-        run->options->recipe != RECIPE_FIXED || tally_sampler_order(&run->sampler);
+    run->learner->balances_tokens = token_balance_suits(&run->source);
+
     if (tally_sequences_of(run->f->source)) TALLY_TRY(count_tokens(run, w));
     if (tally_sampler_is_partitioned(&run->sampler)) choose_for_shards(run, w);
     return TALLY_OK;

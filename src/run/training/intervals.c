@@ -20,7 +20,6 @@
 #include "comm/collective/butterfly/merge.h"
 #include "comm/network.h"
 #include "comm/transport/sim/sim.h"
-#include "plan/mode.h"
 #include "run/balance/balance.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/policy.h"
@@ -84,7 +83,7 @@ static tally_status space_evaluations(run_intervals *s, const tally_run *run)
 
     s->epochs_per_evaluation = 1;
     if (s->evaluates_each_epoch || run->options->early_stop || !run->f->source ||
-        run->options->recipe == RECIPE_FIXED ||
+
         !tally_trainer_has(run->trainer, TALLY_STEPS_BY_RULE))
         return TALLY_OK;
     const uint64_t epochs = run->steps / run->steps_per_epoch;
@@ -124,8 +123,7 @@ bool run_intervals_evaluates_epoch(const tally_run *run)
 /* An asynchronous trainer has moved on when a validation stops it early, so it saves before each. */
 static bool may_skip_epochs(const tally_run *run)
 {
-    return run->options->recipe != RECIPE_FIXED && !run->options->checkpoint_every &&
-           !intervals_of(run)->is_requested &&
+    return !run->options->checkpoint_every && !intervals_of(run)->is_requested &&
            !(run->folder && (sends_state_ahead(run) ||
                              (is_asynchronous(run) && run->options->early_stop)));
 }

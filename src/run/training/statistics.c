@@ -61,10 +61,9 @@ static bool needs_fitting(const tally_run *run)
     if (tally_selection_has(s, "server_ranks") &&
         !tally_selection_has(s, "gathered_pushes"))
         return true;
-    return run_internals_of(run)->weighting.is_of_dataset &&
-           ((tally_sampler_is_partitioned(&run->sampler) &&
-             !run_shares_batch_statistics(run)) ||
-            tally_selection_has(s, "mix") || tally_selection_has(s, "shared_weights"));
+    return (tally_sampler_is_partitioned(&run->sampler) &&
+            !run_shares_batch_statistics(run)) ||
+           tally_selection_has(s, "mix") || tally_selection_has(s, "shared_weights");
 }
 
 static uint64_t count_samples(const tally_run *run)

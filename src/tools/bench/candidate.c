@@ -36,7 +36,7 @@ static tally_status resolve(bench_candidate *x, bool has_target)
     tally_run *run = &x->given;
 
     TALLY_TRY(request_prepare(run));
-    ((settings *)run->config)->request.isolates_rate = true;
+    ((settings *)run->config)->isolates_rate = true;
     if (!has_target) TALLY_TRY(skip_growth(run));
     x->options = tally_config_json(run->options);
     return x->options ? TALLY_OK : TALLY_FAIL(OPTION, "%s", tally_error_sentence());

@@ -28,17 +28,15 @@ tally_status tune_settings_take(tally_run *run, const tune_plan *plan, const dou
     char text[TALLY_CHOSEN_MOST];
 
     TALLY_TRY(tally_config_copy(run, &plan->asked, NULL));
-    request_kind *kind = &((settings *)run->config)->request;
+    settings *s = run->config;
 
-    *kind = (request_kind){.has_full_plan = true,
-                           .derives_precision = true,
-                           .isolates_rate = kind->isolates_rate,
-                           .complete_specs = kind->complete_specs};
+    s->job.allows_fewer_hosts = false;
+    if (!s->flags) TALLY_TRY(request_keep_flags(s));
     for (size_t d = 0; at && d < plan->range_count; d++) {
         tally_range_print(&plan->ranges[d], at[d], text);
         TALLY_TRY(tally_run_set(run, plan->ranges[d].name, text));
     }
-    if (plan->recipe && !kind->isolates_rate && request_gives_optimizer_or_rate(run))
+    if (plan->recipe && !s->isolates_rate && request_gives_optimizer_or_rate(run))
         TALLY_TRY(tally_run_set(run, "recipe", plan->recipe));
     if (!validate) return TALLY_OK;
     snprintf(text, sizeof text, "%llu", (unsigned long long)validate);
@@ -200,7 +198,7 @@ void tune_settings_command(const tune_plan *plan, const double *at, uint64_t val
         report_add(text, " --plugin ");
         tally_advice_add_word(text, plugins_at(i)->path);
     }
-    if (!tally_settings_winner(s, "recipe")) report_add(text, " --recipe fixed");
+
     for (size_t i = 0; i < s->count; i++)
         if (is_effective(s, &s->at[i])) add_setting(&s->at[i], text);
     tally_config_close(&run);

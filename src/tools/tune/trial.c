@@ -204,7 +204,7 @@ static const char *recipe_for_all(const tally_run *lowest)
     const settings *s = lowest->config;
 
     if (tally_settings_winner(s, "rule")) return NULL;
-    return s->mode.derives ? "derived" : s->mode.why_fixed ? "manual" : NULL;
+    return s->mode != PLAN_FIXED ? "derived" : s->why_fixed ? "manual" : NULL;
 }
 
 tally_status tune_group_prepare(tune_group *g, const tally_search *s)

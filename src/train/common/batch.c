@@ -23,21 +23,6 @@
 
 #include <math.h>
 
-/* What the sum over a global batch is divided by.  With a partition a rank does not know the
- * samples of the others.  rows is scratch. */
-static double global_divisor(const tally_sampler *sampler, const batch_weighting *w,
-                             uint64_t step, uint64_t *rows)
-{
-    double sum = 0;
-
-    if (!w || !w->classes || w->is_of_dataset || sampler->shards)
-        return (double)tally_sampler_global(sampler, step);
-    for (int r = 0; r < sampler->size; r++)
-        sum = tally_class_weights_add(w->classes, rows,
-                                      tally_sampler_train(sampler, step, r, rows), sum);
-    return sum;
-}
-
 /* ---- tokens ---- */
 
 /* The counted tokens per example of a global batch; 0 without texts.  rows is scratch. */
@@ -113,7 +98,7 @@ tally_samples trainer_batch(const tally_sampler *sampler, const batch_weighting 
 
     if (!alone)
         s.weight = trainer_batch_shard_weight(sampler, w, step, part) /
-                   global_divisor(sampler, w, step, rows);
+                   (double)tally_sampler_global(sampler, step);
     s.rows = rows;
     s.count = tally_sampler_train(sampler, step, part, rows);
     if (!alone || s.count == 0) return s;
@@ -131,7 +116,7 @@ tally_samples trainer_batch_span(const tally_sampler *sampler, const batch_weigh
 {
     const double tokens = alone ? mean_tokens(sampler, w, step, rows) : 0;
     const double divisor =
-        alone ? (double)positions.count : global_divisor(sampler, w, step, rows);
+        alone ? (double)positions.count : (double)tally_sampler_global(sampler, step);
     tally_samples s = {.split = TALLY_TRAIN,
                        .rows = rows,
                        .count = positions.count,

@@ -16,9 +16,7 @@ typedef struct batch_weighting {
     const tally_source *texts;
     double mean_tokens,
         token_variance; /* of an example; the variance is over the squared mean */
-    /* The objective is that of the whole training set.  Otherwise a synchronous step has the
-     * weighted mean of its batch, as in PyTorch. */
-    bool is_of_dataset;
+
     bool weighs_shards;     /* by their sizes */
     bool mix_weighs_shards; /* so local gradients do not */
 } batch_weighting;

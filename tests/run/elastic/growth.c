@@ -11,6 +11,7 @@
 #include "run/elastic/restore.h"
 #include "run/example.h"
 #include "support/expect.h"
+#include "support/manual.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -76,7 +77,7 @@ static tally_status start(tally_comm *c, void *context)
     for (const char **o = options; *o; o += 2)
         expect_ok(tally_run_set(&training, o[0], o[1]));
     counter = &j->total;
-    const tally_status status = tally_run_open(&training, c);
+    const tally_status status = open_manual(&training, c);
 
     counter = NULL;
     tally_run_close(&training);

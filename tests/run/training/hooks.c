@@ -6,6 +6,7 @@
 
 #include "support/errand.h"
 #include "support/expect.h"
+#include "support/manual.h"
 
 #include <string.h>
 
@@ -48,7 +49,7 @@ static tally_status body(tally_comm *c, void *letter)
     tally_run run = {0};
 
     expect_ok(errand_set(&run, "model=softmax threads=1 batch=4 steps=5"));
-    expect_ok(tally_run_open(&run, c));
+    expect_ok(open_manual(&run, c));
     run_hooks_add(&run, &hooks[0]);
     run_hooks_add(&run, &hooks[1]);
     run.after_step = wrap;

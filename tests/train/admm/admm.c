@@ -7,6 +7,7 @@
 #include "run/example.h"
 #include "support/expect.h"
 #include "support/full.h"
+#include "support/manual.h"
 #include "train/pace.h"
 
 #include <criterion/parameterized.h>
@@ -61,7 +62,7 @@ static tally_status train(tally_run *r, tally_comm *comm, trial *t)
     TALLY_TRY(set_words(r, t->more));
     r->resume = t->resume;
     r->observer.context = t;
-    TALLY_TRY(tally_run_open(r, comm));
+    TALLY_TRY(open_manual(r, comm));
     r->metric = keep_metric;
     TALLY_TRY(tally_run_train(r));
     t->hash[comm->rank] = XXH3_64bits(r->w, r->net.layout.length * sizeof *r->w);

@@ -10,6 +10,7 @@
 #include "run/example.h"
 #include "support/errand.h"
 #include "support/expect.h"
+#include "support/manual.h"
 #include "train/server/session.h"
 
 #include <math.h>
@@ -148,7 +149,7 @@ static tally_status score_initial_weights(tally_comm *c, void *context)
     tally_status status = tally_run_set(&r, "model", t->recipe->model);
 
     if (!status) status = errand_set(&r, t->data);
-    if (!status) status = tally_run_open(&r, c);
+    if (!status) status = open_manual(&r, c);
     if (!status) status = tally_run_score(&r, TALLY_TEST, &score);
     t->first_loss = score.loss_sum / (double)score.count;
     tally_run_close(&r);

@@ -8,6 +8,7 @@
 #include "run/training/hooks.h"
 #include "support/errand.h"
 #include "support/expect.h"
+#include "support/manual.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -62,7 +63,7 @@ static void note_results(session *s, const tally_run *r)
 static tally_status train(session *s, tally_run *r, tally_comm *c)
 {
     TALLY_TRY(configure(s, r));
-    TALLY_TRY(tally_run_open(r, c));
+    TALLY_TRY(open_manual(r, c));
     if (c->rank == 0) s->opened = true;
     if (s->evaluates) r->after_step = step_and_evaluate;
     TALLY_TRY(tally_run_train(r));

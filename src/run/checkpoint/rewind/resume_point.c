@@ -38,7 +38,7 @@ static uint64_t hash_command(const settings *s, const char *checkpoint)
 {
     uint64_t hash = XXH3_64bits(checkpoint, length_without_slashes(checkpoint));
 
-    if (s && s->request.command_hash) return s->request.command_hash;
+    if (s && s->resume.command_hash) return s->resume.command_hash;
     for (size_t i = 0; s && i < s->count; i++) {
         const setting *x = &s->at[i];
         TALLY_SCOPED_STRBUF value = {0};
@@ -132,7 +132,7 @@ tally_status resume_point_find(resume_point *p, const char *resume,
 
 tally_status resume_point_mark(const resume_point *p, tally_run *request)
 {
-    ((settings *)request->config)->request.command_hash = p->command;
+    ((settings *)request->config)->resume.command_hash = p->command;
     return tally_run_set(request, "out", tally_mirror_original(p->folder));
 }
 

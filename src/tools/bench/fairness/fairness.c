@@ -115,7 +115,7 @@ static tally_status copy_with_recipe(const bench_candidate *x, const bench_recip
                                 entry_gives(x, "batch") || !x->given.options->accumulate
                                     ? NULL
                                     : is_not_batch));
-    ((settings *)to->config)->request.complete_specs =
+    ((settings *)to->config)->complete_specs =
         keeps_optimizer || entry_gives(x, "rule") ? "schedule" : "schedule rule";
     for (size_t i = 0; i < SHARED; i++)
         if (r->values[i][0] && !entry_gives(x, shared[i].unless) &&

@@ -77,7 +77,7 @@ static tally_status keep_choices(tally_run *request, const tally_run *run)
     const settings *s = run->config;
 
     if (tally_selection_has(&s->selection, "parallel_admm") &&
-        run->options->recipe == RECIPE_AUTO && !s->mode.why_fixed)
+        run->options->recipe == RECIPE_AUTO && !s->why_fixed)
         return tally_run_set(request, "recipe", "derived");
     if (!auto_is_requested(request->config) || tally_config_says(request, "rule") ||
         !run->rule.ops)
@@ -135,8 +135,8 @@ static tally_status search(tuner *t, bench_row *row, const bench_fairness *f,
                            tally_comm *c)
 {
     tally_run *request = &row->adjusted->given, run = {0};
-    request_kind *kind = &((settings *)request->config)->request;
-    const request_kind measured = *kind;
+    job_kind *kind = &run_settings(request)->job;
+    const job_kind measured = *kind;
     tally_trial best;
 
     kind->allows_fewer_hosts = false; /* all ranks take part in a search */

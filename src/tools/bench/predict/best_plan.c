@@ -35,7 +35,6 @@ static tally_status note_time(bench_predictor *b, int ranks)
     if (!tally_trainer_spec_has(planned.options->trainer, TALLY_STEPS_BY_RULE))
         return TALLY_OK;
     const auto_plan plan = auto_predict_given(c, planned.options, b->plan.clock);
-    const plan_mode *mode = &((const settings *)planned.config)->mode;
 
     if (isfinite(plan.seconds))
         json_array_append_new(
@@ -43,8 +42,8 @@ static tally_status note_time(bench_predictor *b, int ranks)
             json_sprintf(
                 "%d rank%s: with the given options, %s%.0f steps should end in %s s",
                 ranks, tally_text_plural((uint64_t)ranks),
-                mode->has_epoch_limit ? "the limit of " : "", plan.steps,
-                TALLY_DIGITS(plan.seconds, 3)));
+                run_settings(&planned)->has_epoch_limit ? "the limit of " : "",
+                plan.steps, TALLY_DIGITS(plan.seconds, 3)));
     return TALLY_OK;
 }
 

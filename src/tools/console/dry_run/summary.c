@@ -215,7 +215,7 @@ void cli_summary_print_run_file(FILE *to, const tally_run *given, json_t *option
         const tally_choice *c = tally_selection_option(&plan->selection, name);
 
         mention_flag(to, name);
-        if (strcmp(name, "recipe") == 0 && plan->mode.derives) {
+        if (strcmp(name, "recipe") == 0 && plan->mode != PLAN_FIXED) {
             fputs("recipe = derived\n", to);
         } else if (strcmp(name, "compute") == 0 && early_reason(given, c)) {
             print_derived(to, name, json_string_value(value), early_reason(given, c));

@@ -4,6 +4,7 @@
 
 #include "run/footprint.h"
 #include "support/expect.h"
+#include "support/manual.h"
 
 enum { RANKS = 3 };
 
@@ -21,7 +22,7 @@ static tally_status train(tally_comm *c, void *context)
 
     if (!status) status = tally_run_set(&run, of->name, of->value);
     if (!status && of->allowed) tally_footprint_allow(&run);
-    if (!status) status = tally_run_open(&run, c);
+    if (!status) status = open_manual(&run, c);
     if (!status) {
         of->w[c->rank] = (uintptr_t)run.w;
         of->state[c->rank] = (uintptr_t)run.rule.state.at[0];

@@ -4,6 +4,7 @@
 #include "tally/tally.h"
 
 #include "support/expect.h"
+#include "support/manual.h"
 
 #include <math.h>
 #include <string.h>
@@ -162,7 +163,7 @@ static tally_status compare(tally_comm *c, void *context)
 
     for (size_t i = 0; i < sizeof options / sizeof *options; i++)
         expect_ok(tally_run_set(&run, options[i][0], options[i][1]));
-    expect_ok(tally_run_open(&run, c));
+    expect_ok(open_manual(&run, c));
     memset(layers, 0, sizeof layers);
     copy_weights(&run);
     for (int k = 0; k < STEPS; k++)

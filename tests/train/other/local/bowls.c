@@ -5,6 +5,7 @@
 #include "run/training/hooks.h"
 #include "support/errand.h"
 #include "support/expect.h"
+#include "support/manual.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -71,7 +72,7 @@ static tally_status descend(tally_comm *c, void *settings)
     tally_status status =
         tally_layout_add(&f.layout, "w", TALLY_WEIGHT, 1, (size_t[]){BOWLS_LENGTH});
     if (!status) status = errand_set(&job, settings);
-    if (!status) status = tally_run_open(&job, c);
+    if (!status) status = open_manual(&job, c);
     job.after_step = look;
     if (!status) status = tally_run_train(&job);
     tally_run_close(&job);

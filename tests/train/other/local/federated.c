@@ -3,6 +3,7 @@
 #include "support/arrays.h"
 #include "support/errand.h"
 #include "support/expect.h"
+#include "support/manual.h"
 #include "train/other/local/bowls.h"
 
 #include <math.h>
@@ -73,7 +74,7 @@ static tally_status train(tally_comm *c, void *context)
 
     for (size_t i = 0; !status && i < sizeof settings / sizeof *settings; i++)
         status = tally_run_set(&job, settings[i][0], settings[i][1]);
-    if (!status) status = tally_run_open(&job, c);
+    if (!status) status = open_manual(&job, c);
     if (!status) status = tally_run_train(&job);
     if (c->rank == 0) of->loss = job.result.test_loss;
     tally_run_close(&job);

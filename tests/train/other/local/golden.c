@@ -5,6 +5,7 @@
 #include "run/training/hooks.h"
 #include "support/errand.h"
 #include "support/expect.h"
+#include "support/manual.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -47,7 +48,7 @@ static tally_status train(tally_comm *c, void *settings)
         tally_layout_add(&f.layout, "w", TALLY_WEIGHT, 1, (size_t[]){LENGTH});
 
     if (!status) status = errand_set(&run, settings);
-    if (!status) status = tally_run_open(&run, c);
+    if (!status) status = open_manual(&run, c);
     run.after_step = observe;
     if (!status) status = tally_run_train(&run);
     tally_run_close(&run);

@@ -10,6 +10,7 @@
 #include "support/arrays.h"
 #include "support/errand.h"
 #include "support/expect.h"
+#include "support/manual.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,7 +31,7 @@ static tally_status learn(tally_comm *c, void *context)
     tally_run r = {.resume = l->resume};
     tally_status status = errand_set(&r, l->how);
 
-    if (!status) status = tally_run_open(&r, c);
+    if (!status) status = open_manual(&r, c);
     if (!status) status = tally_run_train(&r);
     if (!status && c->rank == 0) {
         size_t length = r.f->layout.length, kept = r.f->kept.length;

@@ -4,6 +4,7 @@
 
 #include "support/errand.h"
 #include "support/expect.h"
+#include "support/manual.h"
 
 #include <math.h>
 #include <string.h>
@@ -43,7 +44,7 @@ static tally_status learn(tally_comm *c, void *context)
         &a.run, "data=digits model=softmax loss=squared threads=1 rule=sgd rate=0.02 "
                 "batch=4 steps=90 schedule=invsqrt probe=regret:every=50,search=30");
 
-    if (!status) status = tally_run_open(&a.run, c);
+    if (!status) status = open_manual(&a.run, c);
     a.run.metric = note;
     if (!status) status = tally_run_train(&a.run);
     tally_run_close(&a.run);

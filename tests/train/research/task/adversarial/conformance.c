@@ -4,6 +4,7 @@
 
 #include "support/arrays.h"
 #include "support/expect.h"
+#include "support/manual.h"
 #include "train/research/task/adversarial/adversary.h"
 
 #include <math.h>
@@ -96,7 +97,7 @@ static tally_status learn(tally_comm *c, void *context)
 
     for (size_t i = 0; options[i][0] && !status; i++)
         status = tally_run_set(&run, options[i][0], options[i][1]);
-    if (!status) status = tally_run_open(&run, c);
+    if (!status) status = open_manual(&run, c);
     if (!status) status = tally_run_train(&run);
     if (!status) status = score(&run, &l->accuracy[0]);
     run.adversary->scores = true;

@@ -5,6 +5,7 @@
 #include "base/family.h"
 #include "support/arrays.h"
 #include "support/expect.h"
+#include "support/manual.h"
 #include "train/research/task/games/game.h"
 
 #include <math.h>
@@ -121,7 +122,7 @@ static tally_status play(tally_comm *c, void *context)
     tally_status status = tally_run_set(&run, "trainer", "game");
 
     if (!status) status = tally_run_set(&run, "game", m->game);
-    if (!status) status = tally_run_open(&run, c);
+    if (!status) status = open_manual(&run, c);
     if (!status && c->rank == 0) m->before = distance(&run);
     if (!status) status = tally_run_train(&run);
     if (!status && c->rank == 0) m->after = distance(&run);

@@ -3,6 +3,7 @@
 #include "tally/tally.h"
 
 #include "support/expect.h"
+#include "support/manual.h"
 #include "train/research/task/games/game.h"
 
 #include <math.h>
@@ -38,7 +39,7 @@ static tally_status learn(tally_comm *c, void *context)
 
     for (size_t i = 0; i < sizeof settings / sizeof *settings && !status; i++)
         status = tally_run_set(&run, settings[i][0], settings[i][1]);
-    if (!status) status = tally_run_open(&run, c);
+    if (!status) status = open_manual(&run, c);
     if (!status && c->rank == 0) status = miss(&run, &missed[0]);
     if (!status) status = tally_run_train(&run);
     if (!status && c->rank == 0) status = miss(&run, &missed[1]);

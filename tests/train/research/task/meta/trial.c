@@ -8,6 +8,7 @@
 #include "support/arrays.h"
 #include "support/errand.h"
 #include "support/expect.h"
+#include "support/manual.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -29,7 +30,7 @@ static tally_status train(tally_run *r, tally_comm *comm, trial *t)
     TALLY_TRY(errand_set(r, t->settings));
     r->resume = t->resume;
     r->observer.context = t;
-    TALLY_TRY(tally_run_open(r, comm));
+    TALLY_TRY(open_manual(r, comm));
     r->metric = keep_metric;
     TALLY_TRY(t->use ? t->use(r) : tally_run_train(r));
     if (comm->rank) return TALLY_OK;

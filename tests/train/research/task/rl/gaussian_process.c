@@ -6,6 +6,7 @@
 #include "kernels/linalg/symmetric.h"
 #include "support/errand.h"
 #include "support/expect.h"
+#include "support/manual.h"
 
 #include <math.h>
 
@@ -172,7 +173,7 @@ static tally_status check(tally_comm *comm, void *solver)
         errand_set(&r, "trainer=policy:gradient=uncertain,episodes=12,state_kernel=0.7,"
                        "fisher_kernel=0.2 environment=regulator:moments=5 steps=8"));
     expect_ok(errand_set(&r, solver));
-    expect_ok(tally_run_open(&r, comm));
+    expect_ok(open_manual(&r, comm));
     expect_ok(tally_run_train(&r));
     policy *p = r.held;
 

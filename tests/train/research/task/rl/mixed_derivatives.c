@@ -3,6 +3,7 @@
 
 #include "support/errand.h"
 #include "support/expect.h"
+#include "support/manual.h"
 #include "train/research/task/rl/policy.h"
 
 #include <math.h>
@@ -41,7 +42,7 @@ static tally_status compare(tally_run *run, tally_comm *c)
     TALLY_TRY(errand_set(run, "trainer=policy trainer.solver=copg threads=1 steps=1 "
                               "environment=linear_quadratic trainer.lambda=1 "
                               "trainer.episodes=40000"));
-    TALLY_TRY(tally_run_open(run, c));
+    TALLY_TRY(open_manual(run, c));
     policy *p = run->held;
     const tally_real along[][WEIGHTS] = {
         {1, 0, 0, 0, 0, 0},

@@ -5,6 +5,7 @@
 #include "run/accounting.h"
 #include "support/errand.h"
 #include "support/expect.h"
+#include "support/manual.h"
 
 static tally_status keep_metric(tally_run *r, const char *name, double value)
 {
@@ -21,7 +22,7 @@ static tally_status train(tally_run *r, tally_comm *comm, trial *t)
     TALLY_TRY(errand_set(r, "trainer=policy threads=1"));
     TALLY_TRY(errand_set(r, t->settings));
     r->observer.context = t;
-    TALLY_TRY(tally_run_open(r, comm));
+    TALLY_TRY(open_manual(r, comm));
     r->metric = keep_metric;
     tally_status status = tally_run_train(r);
     if (comm->rank != 0) return status;

@@ -7,6 +7,7 @@
 #include "support/arrays.h"
 #include "support/expect.h"
 #include "support/golden.h"
+#include "support/manual.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -156,7 +157,7 @@ static tally_status walk(tally_comm *c, void *context)
     if (!status) status = tally_run_set(&r, "rate", rate);
     if (!status) status = tally_run_set(&r, "steps", steps);
     r.observer = (tally_observer){.stepped = note, .context = p};
-    if (!status) status = tally_run_open(&r, c);
+    if (!status) status = open_manual(&r, c);
     if (!status && c->rank == 0) note(p, &r, 0, 0, 0);
     if (!status) status = tally_run_train(&r);
     tally_run_close(&r);
@@ -394,7 +395,7 @@ static tally_status judge(tally_comm *c, void *context)
     for (size_t i = 0; i < 4 && !status; i++)
         status = tally_run_set(&r, settings[i][0], settings[i][1]);
     if (!status) status = tally_run_set(&r, "batch", batch);
-    if (!status) status = tally_run_open(&r, c);
+    if (!status) status = open_manual(&r, c);
     if (!status) status = tally_run_train(&r);
     if (!status && c->rank == 0) {
         *w = tally_allocate(r.net.layout.length + 1, sizeof **w);
@@ -438,7 +439,7 @@ static tally_status run_leg(tally_comm *c, void *context)
     if (!status) status = tally_run_set(&r, "game", "quadratic:players=2,strength=1");
     if (!status) status = tally_run_set(&r, "steps", l->steps);
     if (!status && !l->resumes) status = tally_run_set(&r, "out", l->out);
-    if (!status) status = tally_run_open(&r, c);
+    if (!status) status = open_manual(&r, c);
     if (!status) status = tally_run_train(&r);
     if (!status && c->rank == 0) memcpy(l->w, r.w, sizeof l->w);
     tally_run_close(&r);
@@ -475,7 +476,7 @@ static tally_status try(tally_comm *c, void *context)
 
     for (size_t i = 1; words[i] && !status; i += 2)
         status = tally_run_set(&r, words[i], words[i + 1]);
-    if (!status) status = tally_run_open(&r, c);
+    if (!status) status = open_manual(&r, c);
     tally_run_close(&r);
     return status;
 }
