@@ -44,17 +44,17 @@ static bool has_growth_stages(const recipe *r)
            (iterations.at && memchr(iterations.at, 'x', iterations.length));
 }
 
-bool admm_is_hand_tuned(const recipe *r, bool accepts_near)
+bool admm_is_hand_tuned(const recipe *r)
 {
     for (const struct key *key = keys; key < keys + sizeof keys / sizeof *keys; key++) {
         if (!key->is_coupled || !recipe_given(r, key->name).at) continue;
         const double ratio =
             recipe_number(r, key->name) / strtod(value_of(r, key), NULL);
 
-        if (!accepts_near || ratio < 0.5 || ratio > 2) return true;
+        if (ratio < 0.5 || ratio > 2) return true;
     }
     return recipe_given(r, "trainer.deviation").at ||
-           (r->has[CAP_fixed_grid] && !accepts_near) ||
+
            (has_growth_stages(r) && !r->has[CAP_graph_nodes]);
 }
 

@@ -145,13 +145,14 @@ static void choose_for_optimizer(recipe *r, bool rate_is_for_sgd)
 /* ---- pdADMM ---- */
 
 /* The trainer's own defaults hold for a run that was stored with them, and for a new one that
- * names the trainer but no strategy. */
+ * has --recipe manual, or names the trainer but no strategy. */
 static bool has_trainer_defaults(const settings *s)
 {
     const char *stored = tally_settings_stored(s, "trainer");
 
     if (!stored)
-        return s->resolved->recipe != RECIPE_DERIVED && !plan_is_given(s, "strategy");
+        return s->resolved->recipe == RECIPE_MANUAL ||
+               (s->resolved->recipe == RECIPE_AUTO && !plan_is_given(s, "strategy"));
     const char *norm = tally_spec_value(NULL, stored, "input_norm").at;
 
     return !norm || !(strtod(norm, NULL) > 0);
@@ -165,11 +166,7 @@ static const char *why_admm_is_fixed(const recipe *r)
     if (has_trainer_defaults(s))
         return "--trainer is given instead of --strategy pdadmm";
     if (s->resolved->recipe == RECIPE_DERIVED) return NULL;
-    const bool accepts_near = s->resolved->recipe == RECIPE_AUTO;
-
-    return admm_is_hand_tuned(r, accepts_near)
-               ? "the keys of --trainer are meant for them"
-               : NULL;
+    return admm_is_hand_tuned(r) ? "the keys of --trainer are meant for them" : NULL;
 }
 
 /* A resolved spec names its method and its variant, and stays as it is. */

@@ -216,9 +216,9 @@ void rounds_adapt(recipe *r, double preset);
 
 /* ---- corrections/admm.c: for pdADMM ---- */
 
-/* Whether a given key was chosen for the trainer's own defaults of the others.  accepts_near: not
+/* Whether a given key was chosen for the trainer's own defaults of the others.  It was not
  * if it is within a factor of 2 of the recipe's value, or only selects a fixed grid. */
-bool admm_is_hand_tuned(const recipe *r, bool accepts_near);
+bool admm_is_hand_tuned(const recipe *r);
 void admm_choose_keys(recipe *r);
 void admm_choose_grid(recipe *r); /* after the other keys */
 
