@@ -32,7 +32,7 @@ expect 0 "gradients were rejected" train "${server[@]}" --comm sim:ranks=4 --ste
 dense='file:lines=dense out=16;batch_norm;relu;dense'
 reaches 0.7 --model "$dense" --batch-size 16 --epochs 1 --pipeline 2 --comm sim:ranks=2
 grep -q '"batch":"8","accumulate":"2"' out || fail "the micro-batches of a pipeline"
-train --model "$dense" --batch-size 16 --pipeline 2 --comm sim:ranks=2 --dry-run | grep -qx "batch = 8" ||
+train --model "$dense" --batch-size 16 --pipeline 2 --comm sim:ranks=2 --dry-run | grep -qx "batch-size = 8" ||
     fail "the micro-batches of a dry run"
 
 # refused ARGUMENTS...: also by a dry run, with advice that works.

@@ -42,7 +42,7 @@ grep -q "\"compute\": *\"$fastest\"" "$work/auto/manifest.json" || fail "the man
 TALLY_ISA=portable expect 0 "resumed from step 2" "$TALLY" "${auto[@]}" --steps 4 --resume "$work/auto"
 [[ $("$TALLY" train --resume "$work/auto" --steps 6 --quiet --json | field final_weights_xxh3) == \
     "$("$TALLY" "${auto[@]}" --steps 6 --quiet --json | field final_weights_xxh3)" ]] || fail "a resumed auto run differs"
-"$TALLY" train --data digits --trainer admm --precision auto --dry-run | grep -qx "compute = float" ||
+"$TALLY" train --data digits --trainer admm --precision auto --steps 1 --quiet --json | grep -q '"compute":"float"' ||
     fail "auto is not float for a trainer that has no other precision"
 
 # ---- the default ----
@@ -55,17 +55,17 @@ if "$TALLY" info machine | grep "double precision" >/dev/null; then default=floa
 
 defaults_to() {
     "$TALLY" train --dry-run "${@:2}" >"$work/run.ini" 2>/dev/null
-    grep -q "^# derived: compute = $1 (" "$work/run.ini" || fail "the precision of ${*:2} is not $1"
+    grep -q "^# derived: precision = $1 (" "$work/run.ini" || fail "the precision of ${*:2} is not $1"
 }
 awk 'BEGIN { print "a,b,y"; for (i = 0; i < 200; i++) print i * 1e6 + 0.5 "," i % 17 / 7 "," i % 2 }' >"$work/table.csv"
 table=(--data "$work/table.csv" --label y)
-for flag in --recipe=fixed --optimizer={lbfgs,third_order} --estimator={svrg,zeroth} --probe=noise --task=multitask \
+for flag in --optimizer={lbfgs,third_order} --estimator={svrg,zeroth} --probe=noise --task=multitask \
     --accumulate=0 --model=softmax; do
     defaults_to float "$flag"
 done
 defaults_to float "${table[@]}" --data.scale none
 defaults_to $default "${table[@]}"
-for flag in --strategy={vote,async} --optimizer=adam; do
+for flag in --recipe=fixed --strategy={vote,async} --optimizer=adam; do
     defaults_to $default "$flag"
 done
 cp "$work/run.ini" "$work/adam.ini"

@@ -117,6 +117,9 @@ done
 for pair in signSGD:vote majority-vote:vote parameter-server:async ps:async admm:pdadmm; do
     expect 2 "is --strategy ${pair#*:}" "$TALLY" train --strategy "${pair%:*}"
 done
-"$TALLY" train --dry-run 2>/dev/null | grep -A 1 -x '# --compression' | grep -q '^codec = ' || fail "the flag of a key"
+names() { "$TALLY" train --dry-run "$@" 2>/dev/null | grep -oE '^(optimizer|lr|batch-size|compression|consistency|rule|rate|codec) ' | xargs; }
+[ "$(names --compression topk)" = "optimizer compression lr batch-size" ] || fail "a dry run prints $(names --compression topk)"
+[ "$(names)" = "optimizer lr batch-size" ] && [ -z "$(names --strategy pdadmm)" ] || fail "a dry run prints unread options"
+same "--recipe fixed" "--recipe manual"
 "$TALLY" help --help | grep -q '^  tally train ' || fail "tally help --help"
 finish

@@ -96,8 +96,8 @@ for trainer in server "server --consistency ssp" "server --consistency downpour"
         "trainer $trainer at its defaults"
 done
 resolves() { "$TALLY" train --dry-run "${@:2}" | grep -qxF "$1" || fail "${*:2} does not resolve to $1"; }
-resolves "rule = momentum:form=buffer,beta=0.9,damp=0,l2=0,decay=0" --trainer server --consistency ssp:bound=0 --recipe fixed
-resolves "rule = momentum:form=buffer,beta=0.5,damp=0,l2=0,decay=0" --trainer server --rule.beta 0.5
+resolves "optimizer = momentum:form=buffer,beta=0.9,damp=0,l2=0,decay=0" --trainer server --consistency ssp:bound=0 --recipe fixed
+resolves "optimizer = momentum:form=buffer,beta=0.5,damp=0,l2=0,decay=0" --trainer server --rule.beta 0.5
 resolves "model = gamlp:hidden=100,layers=10,init=uniform" --model gamlp --strategy dladmm
 resolves "model = gamlp:hidden=100,layers=3,init=he" --model gamlp:init=he,layers=3 --trainer admm
 

@@ -89,7 +89,7 @@ expect 10 "layer tanh1" "$TALLY" train --trainer admm --model mlp:activation=tan
 # The data may exist only where the job runs.  Nothing is written.
 train --data csv:train=missing.csv --dry-run >printed || fail "a dry run needs its data"
 train --output run --trace trace.json --dry-run >printed || fail "a dry run failed"
-grep -q '^out = run$' printed || fail "a dry run left out --output"
+grep -q '^output = run$' printed || fail "a dry run left out --output"
 if [ -e run ] || [ -e trace.json ]; then fail "a dry run wrote files"; fi
 
 # Images are decoded in memory, not into the cache.

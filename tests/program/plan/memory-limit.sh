@@ -159,7 +159,7 @@ expect 5 "would fit in .* with --batch-size" train_with 55 "${wide[@]}" --global
 # This model leaves no margin, but its activations are too small to matter.
 train_with 300 --data digits --model mlp:hidden=3900x3900 --global-batch-size 128 --optimizer adamw --validate 0 \
     --precision fp32 --dry-run >out 2>err
-grep -qx "batch = 128" out || fail "a batch is divided for no gain: $(<err)"
+grep -qx "batch-size = 128" out || fail "a batch is divided for no gain: $(<err)"
 
 # A resumed run is divided only if it must be, and keeps that.
 train_with 55 --resume stored --steps 2 >out 2>err || fail "no resume with less memory: $(<err)"

@@ -26,79 +26,79 @@ gpt=(--data book.txt --model "transformer:layers=1,heads=1,width=8,block=8")
 
 # ---- ranks and strategies transform one base ----
 
-resolves 1 "rule=adamw.* schedule=cosine.* batch=32 epochs=10 warmup=90 rate=0.02" "${mlp[@]}"
-grep -q '^# derived: rate = 0.02 (.*fan-in' run.ini || fail "no origin: $(cat run.ini)"
-resolves 4 "batch=24 epochs=10 rate=0.02 rule=adamw:beta1=0.8,beta2=0.95,.* schedule=.*hold=0.6" "${mlp[@]}"
-resolves 16 "batch=6 epochs=10" "${mlp[@]}"
+resolves 1 "optimizer=adamw.* schedule=cosine.* batch-size=32 epochs=10 warmup=90 lr=0.02" "${mlp[@]}"
+grep -q '^# derived: lr = 0.02 (.*fan-in' run.ini || fail "no origin: $(cat run.ini)"
+resolves 4 "batch-size=24 epochs=10 lr=0.02 optimizer=adamw:beta1=0.8,beta2=0.95,.* schedule=.*hold=0.6" "${mlp[@]}"
+resolves 16 "batch-size=6 epochs=10" "${mlp[@]}"
 [ ! -s err ] || fail "a warning on 16 ranks: $(cat err)"
-resolves 32 "batch=4 epochs=11" "${mlp[@]}"
+resolves 32 "batch-size=4 epochs=11" "${mlp[@]}"
 grep -q "too small for 32 ranks.*at most 18 ranks" err || fail "no warning on 32 ranks: $(cat err)"
-resolves 4 "rule=signum.* schedule=cosine.* rate=0.006" "${mlp[@]}" --strategy vote --optimizer signum
-resolves 4 "rule=signum.* exchange=vote.*feedback=2,levels=2 rate=0.0099" "${mlp[@]}" --strategy vote
+resolves 4 "optimizer=signum.* schedule=cosine.* lr=0.006" "${mlp[@]}" --strategy vote --optimizer signum
+resolves 4 "optimizer=signum.* exchange=vote.*feedback=2,levels=2 lr=0.0099" "${mlp[@]}" --strategy vote
 for published in --optimizer=signsgd --optimizer.beta2=0.99; do
     resolves 4 "exchange=vote.*weights=none" "${mlp[@]}" --strategy vote "$published"
 done
 resolves 4 "exchange=vote.*weights=2x1x1x1" "${mlp[@]}" --strategy vote --exchange.weights 2x1x1x1
 resolves 4 "exchange=vote.*feedback=2,levels=2" "${mlp[@]}" --strategy vote --comm.node 2
 resolves 4 "exchange=vote.*feedback=2" "${mlp[@]}" --strategy vote --comm.node 2 --reproducible
-resolves 5 "rule=adamw:beta1=0,.* rate=0.005" "${mlp[@]}" --strategy async --consistency async
-resolves 4 "consistency=lookahead.* rule=adamw:beta1=0.97,beta2=0.95.* rate=0.0071 batch=24" "${mlp[@]}" --strategy async
+resolves 5 "optimizer=adamw:beta1=0,.* lr=0.005" "${mlp[@]}" --strategy async --consistency async
+resolves 4 "consistency=lookahead.* optimizer=adamw:beta1=0.97,beta2=0.95.* lr=0.0071 batch-size=24" "${mlp[@]}" --strategy async
 resolves 4 "consistency=lookahead.*" "${mlp[@]}" --strategy async --compression qsgd:norm=inf
 for other in --compression={topk,qsgd} --lr=0.1 --recipe=fixed --trainer.damp=inverse; do
     resolves 4 "consistency=async" "${mlp[@]}" --strategy async "$other"
 done
 resolves 4 "mix=outer:every=15,.*last=average outer=nesterov.*beta=0.5.*" "${mlp[@]}" --strategy diloco
 resolves 4 "mix=outer:every=30,.* outer=nesterov.*beta=0.9,.*" "${mlp[@]}" --strategy diloco --steps 50000
-resolves 4 "mix=.*residual=1,last=flush codec=chunk_topk:k=0.05,.*" "${mlp[@]}" --strategy sparseloco --steps 45
-resolves 4 "mix=.*residual=0.5,last=flush codec=chunk_topk:k=0.0144,.*" "${mlp[@]}" --strategy sparseloco --steps 5000
+resolves 4 "mix=.*residual=1,last=flush compression=chunk_topk:k=0.05,.*" "${mlp[@]}" --strategy sparseloco --steps 45
+resolves 4 "mix=.*residual=0.5,last=flush compression=chunk_topk:k=0.0144,.*" "${mlp[@]}" --strategy sparseloco --steps 5000
 resolves 4 "mix=.*last=outer" "${mlp[@]}" --strategy sparseloco --aggregate median
 for strategy in allreduce vote async sparseloco; do
     resolves 4 "epochs=1[01][0-9] schedule=cosine.*restart=.*" --data table.csv --label label --strategy $strategy
     resolves 4 "epochs=1[01][0-9] schedule=cosine.*restart=.*" --data table.csv --label label --strategy $strategy --lr 0.003
 done
-resolves 32 "batch=8" --data digits --model 'file:lines=dense out=16;batch_norm;relu;dense' --strategy async \
+resolves 32 "batch-size=8" --data digits --model 'file:lines=dense out=16;batch_norm;relu;dense' --strategy async \
     --comm.gap 2e-6 --comm.tcp 0 # on such a link, all hosts work
 
 # ---- large batches ----
 
 resolves 4 "epochs=15" "${mlp[@]}" --batch-size 50
-resolves 4 "batch=8 epochs=10 rule=adamw:beta1=0.2,.*" "${mlp[@]}" --compression topk
-resolves 4 "batch=24 rule=adamw:beta1=0.2,.* codec=sign:block=128,.*" "${mlp[@]}" --compression sign
-resolves 4 "rule=sgd.* codec=sign:block=4096,.*" "${mlp[@]}" --compression sign --lr 0.1
-resolves 8 "rule=adamw:beta1=0.2,.* rate=0.025" --data digits --compression topk --lr 0.025
-resolves 4 "rule=adamw:beta1=0,.*" "${mlp[@]}" --compression topk --exchange.memory dgc
-resolves 4 "batch=24 rule=adamw.* rate=0.028" "${mlp[@]}" --mix gossip
-resolves 4 "rule=momentum.* schedule=constant" "${mlp[@]}" --mix gossip --lr 0.05
-resolves 4 "batch=8" "${mlp[@]}" --schedule constant
-resolves 1 "rule=muon:beta=0.8,.* schedule=cosine.* epochs=7" "${mlp[@]}" --optimizer muon
+resolves 4 "batch-size=8 epochs=10 optimizer=adamw:beta1=0.2,.*" "${mlp[@]}" --compression topk
+resolves 4 "batch-size=24 optimizer=adamw:beta1=0.2,.* compression=sign:block=128,.*" "${mlp[@]}" --compression sign
+resolves 4 "optimizer=sgd.* compression=sign:block=4096,.*" "${mlp[@]}" --compression sign --lr 0.1
+resolves 8 "optimizer=adamw:beta1=0.2,.* lr=0.025" --data digits --compression topk --lr 0.025
+resolves 4 "optimizer=adamw:beta1=0,.*" "${mlp[@]}" --compression topk --exchange.memory dgc
+resolves 4 "batch-size=24 optimizer=adamw.* lr=0.028" "${mlp[@]}" --mix gossip
+resolves 4 "optimizer=momentum.* schedule=constant" "${mlp[@]}" --mix gossip --lr 0.05
+resolves 4 "batch-size=8" "${mlp[@]}" --schedule constant
+resolves 1 "optimizer=muon:beta=0.8,.* schedule=cosine.* epochs=7" "${mlp[@]}" --optimizer muon
 resolves 1 "epochs=4" --data synthetic:train=6400 --model mlp:hidden=8 --optimizer muon
-resolves 1 "batch=96 epochs=10" --data synthetic:train=20000 --model mlp:hidden=8
-resolves 1 "schedule=constant rate=0.02 epochs=10" "${mlp[@]}" --optimizer muon --recipe manual
+resolves 1 "batch-size=96 epochs=10" --data synthetic:train=20000 --model mlp:hidden=8
+resolves 1 "schedule=constant lr=0.02 epochs=10" "${mlp[@]}" --optimizer muon --recipe manual
 rates=()
 for batch in 32 128 512; do
     resolves 1 "" "${gpt[@]}" --model.width 64 --epochs 100 --batch-size $batch
-    rates+=("$(sed -n 's/^rate = //p' run.ini)")
+    rates+=("$(sed -n 's/^lr = //p' run.ini)")
 done
 grep -q '^clip = norm' run.ini || fail "a transformer's large batch is not clipped"
 awk "BEGIN { exit !(${rates[1]} > ${rates[0]} && ${rates[2]} >= ${rates[0]}) }" || fail "a larger batch lowers the rate: ${rates[*]}"
 
 # ---- what is given keeps its meaning ----
 
-resolves 4 "rule=momentum.* schedule=constant batch=32 epochs=10 warmup=0 rate=0.05" "${mlp[@]}" --lr 0.05
-resolves 4 "rule=sgd.*" "${mlp[@]}" --lr 0.05 --strategy async
-resolves 4 "rule=adamw.*" "${gpt[@]}" --lr 0.001 --strategy async
-resolves 1 "rule=momentum.*beta=0.8.*" "${mlp[@]}" --optimizer.beta 0.8
-resolves 1 "rule=momentum.* rate=0.016" --data mnist1k --optimizer momentum
-resolves 4 "rule=adamw:beta1=0.5,.*decay=0.2" "${mlp[@]}" --weight-decay 0.2 --optimizer.beta1 0.5 --strategy async
-resolves 4 "rule=adamw.* schedule=cosine.* rate=0.001 batch=8" "${mlp[@]}" --lr 0.001 --recipe derived
-resolves 16 "rule=momentum.* rate=0.1 batch=32 epochs=10" "${mlp[@]}" --recipe fixed
-resolves 1 "warmup=0 rate=0.0066" "${mlp[@]}" --schedule constant
-resolves 4 "batch=50 epochs=3" "${mlp[@]}" --batch-size 50 --epochs 3
-resolves 4 "batch=24 accumulate=1" "${mlp[@]}" --global-batch-size 96
-resolves 4 "batch=32" "${mlp[@]}" --global-batch-size 96 --strategy async --trainer.computes false
-resolves 4 "batch=8 accumulate=3" "${mlp[@]}" --global-batch-size 96 --batch-size 8
-resolves 4 "batch=12 accumulate=2" "${mlp[@]}" --global-batch-size 96 --accumulate 2
-resolves 4 "batch=6 accumulate=8" "${mlp[@]}" --global-batch-size 96 --pipeline 2
+resolves 4 "optimizer=momentum.* schedule=constant batch-size=32 epochs=10 warmup=0 lr=0.05" "${mlp[@]}" --lr 0.05
+resolves 4 "optimizer=sgd.*" "${mlp[@]}" --lr 0.05 --strategy async
+resolves 4 "optimizer=adamw.*" "${gpt[@]}" --lr 0.001 --strategy async
+resolves 1 "optimizer=momentum.*beta=0.8.*" "${mlp[@]}" --optimizer.beta 0.8
+resolves 1 "optimizer=momentum.* lr=0.016" --data mnist1k --optimizer momentum
+resolves 4 "optimizer=adamw:beta1=0.5,.*decay=0.2" "${mlp[@]}" --weight-decay 0.2 --optimizer.beta1 0.5 --strategy async
+resolves 4 "optimizer=adamw.* schedule=cosine.* lr=0.001 batch-size=8" "${mlp[@]}" --lr 0.001 --recipe derived
+resolves 16 "optimizer=momentum.* lr=0.1 batch-size=32 epochs=10" "${mlp[@]}" --recipe fixed
+resolves 1 "warmup=0 lr=0.0066" "${mlp[@]}" --schedule constant
+resolves 4 "batch-size=50 epochs=3" "${mlp[@]}" --batch-size 50 --epochs 3
+resolves 4 "batch-size=24 accumulate=1" "${mlp[@]}" --global-batch-size 96
+resolves 4 "batch-size=32" "${mlp[@]}" --global-batch-size 96 --strategy async --trainer.computes false
+resolves 4 "batch-size=8 accumulate=3" "${mlp[@]}" --global-batch-size 96 --batch-size 8
+resolves 4 "batch-size=12 accumulate=2" "${mlp[@]}" --global-batch-size 96 --accumulate 2
+resolves 4 "batch-size=6 accumulate=8" "${mlp[@]}" --global-batch-size 96 --pipeline 2
 expect 0 "using 99" train "${mlp[@]}" --comm sim:ranks=3 --global-batch-size 100
 expect 2 "global-batch-size 100" train "${mlp[@]}" --comm sim:ranks=3 --global-batch-size 100 --batch-size 8
 expect 2 "global-batch-size 2" train "${mlp[@]}" --comm sim:ranks=3 --global-batch-size 2
@@ -109,10 +109,10 @@ expect 0 "^recipe: global batch size 32 .* 450 steps" "$TALLY" train "${mlp[@]}"
 resolves 1 "" "${mlp[@]}" --strategy sparseloco --epochs 2
 mv run.ini one.ini
 same "$(weights one.ini --comm sim:ranks=3)" "$(weights "${mlp[@]}" --strategy sparseloco --epochs 2 --comm sim:ranks=3)" "a run file"
-sed -i 's/^rate = .*/rate = 0.0007/' one.ini
-resolves 4 "rule=adamw.* rate=0.0007 batch=8" one.ini
-resolves 1 "rule.decay=0.1" "${mlp[@]}" --optimizer.decay 0.1
-grep -A 1 '^rule =' run.ini | grep -q "rule.decay at the end" || fail "no comment on the overriding key: $(grep rule run.ini)"
+sed -i 's/^lr = .*/lr = 0.0007/' one.ini
+resolves 4 "optimizer=adamw.* lr=0.0007 batch-size=8" one.ini
+resolves 1 "optimizer.decay=0.1" "${mlp[@]}" --optimizer.decay 0.1
+grep -A 1 '^optimizer =' run.ini | grep -q "optimizer.decay at the end" || fail "no comment on the overriding key: $(grep optimizer run.ini)"
 
 # ---- an interrupted run equals an uninterrupted one, also if its command is repeated ----
 

@@ -9,6 +9,13 @@ import tempfile
 from pathlib import Path
 
 TESTS = Path(__file__).resolve().parents[2]
+# The names in a manifest, where they differ from the flags.
+STORED = {"optimizer": "rule", "lr": "rate", "lr-scaling": "rate_scaling", "lr-reference": "rate_reference", "batch-size": "batch",
+          "global-batch-size": "global_batch", "precision": "compute", "compression": "codec", "output": "out",
+          "init-from": "start", "snapshot-every": "guard", "stall-timeout": "patience", "check-finite-every": "census"}
+# A dry run prints these defaults only for the methods that read them.
+UNREAD = {"exchange": "allreduce:algorithm=auto", "codec": "fp32", "aggregate": "mean", "mix": "none", "outer": "sgd:l2=0,decay=0",
+          "groups": "0", "consistency": "async", "pipeline": "1", "pipeline_compression": "fp32", "rate_reference": "256"}
 
 
 @contextlib.contextmanager
@@ -44,7 +51,8 @@ def options_of(done):
     if done.returncode:
         return {"exit": str(done.returncode)}
     pairs = (line.split(" = ", 1) for line in done.stdout.splitlines() if not line.startswith("#"))
-    return {name: value for name, value in pairs if name not in ("comm", "strategy") and "." not in name}
+    return {**UNREAD, **{STORED.get(name, name.replace("-", "_")): value
+                         for name, value in pairs if name not in ("comm", "strategy") and "." not in name}}
 
 
 def scaled_plan(facts, flags):

@@ -42,7 +42,7 @@ class Methods(unittest.TestCase):
         done = dry_run(flags)
         self.assertEqual(done.returncode, 0, (flags, done.stderr))
         self.assertNotIn("fixed defaults", done.stderr, flags)
-        self.assertRegex(done.stdout, "# derived: rate = ", flags)
+        self.assertRegex(done.stdout, "# derived: lr = ", flags)
         options = options_of(done)
         self.assertRegex(options["schedule"], "^cosine", flags)
         self.assertGreater(int(options["warmup"]), 0, flags)

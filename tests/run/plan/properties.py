@@ -38,7 +38,8 @@ def restatements(options, rng):
     keys = [(f"{name}.{pair.split('=')[0]}", pair.split("=")[1])
             for name in PLANNED if ":" in options.get(name, "") for pair in options[name].split(":", 1)[1].split(",")]
     yield from ((name, options[name]) for name in PLANNED if name in options)
-    yield "rule", options["rule"].split(":")[0]
+    if "rule" in options:
+        yield "rule", options["rule"].split(":")[0]
     yield from rng.sample([item for item in options.items() if item[0] not in PLANNED], 2)
     if dict(keys).get("trainer.groups", "0") != "0" or dict(keys).get("trainer.bits") == "2":
         keys = [key for key in keys if key[0] != "trainer.quantize"]  # a given one keeps the layout and bits of 0.7

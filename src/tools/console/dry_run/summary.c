@@ -8,6 +8,7 @@
 #include "plan/plan.h"
 #include "plan/request/names.h"
 #include "plan/request/settings.h"
+#include "run/config/unused.h"
 #include "run/plan/request.h"
 #include "tools/console/arguments.h"
 #include "tools/console/help.h"
@@ -167,10 +168,10 @@ void cli_summary_print(FILE *to, const tally_run *given, const json_t *options,
     fputs("Nothing was written. To get all options as a run file, add > run.ini\n", to);
 }
 
-static void print_derived(FILE *to, const char *name, const char *value,
+static void print_derived(FILE *to, const char *flag, const char *value,
                           const char *reason)
 {
-    fprintf(to, CLI_DERIVED_MARK "%s = %s (%s)\n%s = %s\n", name, value, reason, name,
+    fprintf(to, CLI_DERIVED_MARK "%s = %s (%s)\n%s = %s\n", flag, value, reason, flag,
             value);
 }
 
@@ -178,25 +179,36 @@ static void print_derived(FILE *to, const char *name, const char *value,
 static void mention_keys(FILE *to, json_t *options, const char *option)
 {
     const size_t length = strlen(option);
+    char key[TALLY_LABEL_MOST], flag[TALLY_LABEL_MOST];
     const char *name;
     json_t *value;
 
     json_object_foreach(options, name, value)
     {
         if (strncmp(name, option, length) == 0 && name[length] == '.')
-            fprintf(to, "# %s at the end of this file overrides that key of %s\n", name,
-                    option);
+            fprintf(to, "# %s at the end of this file overrides that key of %s\n",
+                    tally_flag_label(name, key), tally_flag_label(option, flag));
     }
 }
 
-/* The keys are those of the manifest, which programs read; the help has other names for some. */
-static void mention_flag(FILE *to, const char *name)
+/* Whether the run reads an option or a key.  A given one may be for a method that is yet to be chosen. */
+static bool is_read(const settings *plan, const json_t *options, const char *name)
 {
-    char label[TALLY_LABEL_MOST];
+    const tally_config *o = plan->resolved;
+    char option[TALLY_LABEL_MOST];
 
-    tally_flag_label(name, label);
-    if (!strchr(name, '.') && !tally_alias_matches(name, label, strlen(label)))
-        fprintf(to, "# --%s\n", label);
+    snprintf(option, sizeof option, "%.*s", (int)strcspn(name, "."), name);
+    const tally_choice *c = tally_selection_option(&plan->selection, option);
+
+    if (!c || (c->given && !json_object_get(options, "exchange"))) return true;
+    if (tally_config_field_is_of(name, "pipeline_compression")) return o->pipeline > 1;
+    if (tally_config_field_is_of(name, "rate_reference"))
+        return c->read && o->rate_scaling;
+    if (tally_config_field_is_of(name, "trace_spans"))
+        return json_object_get(options, "trace");
+    if (tally_config_field_is_of(name, "data model penalty"))
+        return c->changed || !tally_selection_has(&plan->selection, "no_data");
+    return !tally_option_is_ignored(&plan->selection, c);
 }
 
 /* Derived values are marked, so that the file suits other data and ranks too.  Under --recipe auto
@@ -206,7 +218,7 @@ void cli_summary_print_run_file(FILE *to, const tally_run *given, json_t *option
 {
     const settings *plan = (opened->options ? opened : given)->config;
     const bool has_data = opened->source.train_count > 0;
-    char text[TALLY_SPEC_MOST], buffer[ORIGIN_MAX];
+    char text[TALLY_SPEC_MOST], buffer[ORIGIN_MAX], flag[TALLY_LABEL_MOST];
     const char *name;
     json_t *value;
 
@@ -214,23 +226,24 @@ void cli_summary_print_run_file(FILE *to, const tally_run *given, json_t *option
     {
         const tally_choice *c = tally_selection_option(&plan->selection, name);
 
-        mention_flag(to, name);
+        if (!is_read(plan, options, name)) continue;
+        tally_flag_label(name, flag);
         if (strcmp(name, "recipe") == 0 && plan->mode != PLAN_FIXED) {
             fputs("recipe = derived\n", to);
         } else if (strcmp(name, "compute") == 0 && early_reason(given, c)) {
-            print_derived(to, name, json_string_value(value), early_reason(given, c));
+            print_derived(to, flag, json_string_value(value), early_reason(given, c));
         } else if (strcmp(name, "shards") == 0 && tally_derived_find(plan, name)) {
-            print_derived(to, name, c->value, tally_derived_find(plan, name)->reason);
+            print_derived(to, flag, c->value, tally_derived_find(plan, name)->reason);
         } else if (!json_is_null(value)) {
             TALLY_SCOPED_STRBUF quoted = {0};
 
-            fprintf(to, "%s = %s\n", name,
+            fprintf(to, "%s = %s\n", flag,
                     tally_file_value_print(value_of(plan, options, name), &quoted));
         } else if (!tally_option_print(c->option, (has_data ? opened : given)->options,
                                        text, sizeof text)) {
             const char *origin = has_data ? origin_of(c, opened, buffer) : NULL;
 
-            print_derived(to, name, text,
+            print_derived(to, flag, text,
                           origin ? origin
                                  : "a default that follows the size of the data");
             mention_keys(to, options, name);
