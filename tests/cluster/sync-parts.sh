@@ -16,7 +16,7 @@ create_inputs
 mkdir -p "$work"/{b,c}/guest-b && mount --bind "$work"/{b,c}/guest-b
 for host in a b c; do create_host $host; done
 umount "$work/c/guest-b" # host c keeps it
-training=(--model mlp:hidden=8 --shards blocks --batch-size 32 --threads 1 --recipe fixed --schedule constant)
+training=(--model mlp:hidden=8 --shards blocks --batch-size 32 --threads 1 --recipe manual --precision float --schedule constant)
 hosts=(--host "a,b,c" -n 3 --mca mpi_yield_when_idle 1)
 parts_on() { grep -lx a,b,c,d,label "$(cache "$1")"/store/* | wc -l; }
 
@@ -37,7 +37,7 @@ same_weights --data photos "${training[@]}" --steps 4 --ranks 3
 
 # Each host needs all nodes and edges of a graph.
 python3 "$source/docs/example/sample_data.py" graph
-graph=(--data nodes.csv --edges edges.csv --label topic --threads 1 --recipe fixed --steps 4)
+graph=(--data nodes.csv --edges edges.csv --label topic --threads 1 --recipe manual --precision float --steps 4)
 launch 0 "${hosts[@]}" train "${graph[@]}" --json
 same_weights "${graph[@]}" --ranks 3
 

@@ -9,7 +9,7 @@ install -D "$source/tests/parallel/plugin/restated.py" $home/methods/restated.py
 echo "from restated import compressors" >$home/methods/own.py
 chown -R 4001 $home
 for host in a b; do create_host $host; done
-training=(--data digits --model mlp:hidden=8 --threads 1 --recipe fixed --schedule constant)
+training=(--data digits --model mlp:hidden=8 --threads 1 --recipe manual --precision float --schedule constant)
 hosts=(--host "a,b" -n 2 --mca mpi_yield_when_idle 1)
 
 launch 0 "${hosts[@]}" train --plugin=$home/methods/own.py --compression my_topk "${training[@]}" --steps 4 --output run

@@ -30,7 +30,7 @@ resumes() {
 "${CC:-cc}" -shared -fPIC -I"$root/include" "$root/docs/example/ef21.c" -lm -o ef21.so
 resumes ef21.so --compression ef21_int8 --bucket 1
 # The example sums each sender's differences, so with a wrong sender it would not follow all-reduce.
-loss() { "$TALLY" train "${job[@]}" --recipe fixed --comm sim:ranks=3 --steps 40 --quiet --json "$@" | field test_loss; }
+loss() { "$TALLY" train "${job[@]}" --recipe manual --precision float --comm sim:ranks=3 --steps 40 --quiet --json "$@" | field test_loss; }
 awk "BEGIN { exit ($(loss) / $(loss --plugin ef21.so --compression ef21_int8) - 1) ^ 2 > 1e-6 }" || fail "EF21 in C differs from all-reduce"
 resumes "ef21.so stateful.py" --compression ef21_int8 --aggregate smooth
 resumes ef21.so --compression ef21_int8 --trainer server --consistency bsp

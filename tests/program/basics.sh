@@ -19,7 +19,7 @@ same "a resumed run" "$whole" "$(weights ranks 2 train --resume run --quiet --js
 grep -q '"name": *"step"' trace.json || fail "the trace has no step"
 "$TALLY" report run --output report.html >out 2>err && grep -q "<svg" report.html || fail "the report: $(cat err)"
 
-job+=(--recipe fixed --accumulate 2)
+job+=(--recipe manual --precision float --accumulate 2)
 one=$("$TALLY" "${job[@]}" | field test_loss)
 within 1e-5 "$(ranks 2 "${job[@]}" --trainer server --consistency bsp | field test_loss)" "$one" || fail "a parameter server"
 within 1e-5 "$(ranks 2 "${job[@]}" --pipeline 2 | field test_loss)" "$one" || fail "a pipeline"

@@ -1,6 +1,6 @@
 """class_weights.py TALLY FOLDER — a step with --class-weights is that of PyTorch's weighted cross-entropy.
 
-Except with --recipe fixed, the divisor is the expected sum of the weights.
+The divisor is the expected sum of the weights.
 Sample i has only feature i, so the columns of the weight matrix that change tell which samples a step took.
 """
 
@@ -34,7 +34,7 @@ def check(name: str, spec: str, weights: list[float], smoothing: float, ranks: i
         model.load_state_dict(start)
         w = torch.tensor(weights)
         loss = F.cross_entropy(model(torch.eye(ROWS)[taken]), labels[taken], w, label_smoothing=smoothing)
-        (loss if "fixed" in more else loss * w[labels[taken]].mean() / w[labels].mean()).backward()
+        (loss * w[labels[taken]].mean() / w[labels].mean()).backward()
     torch.optim.SGD(model.parameters(), LR).step()
     for key, theirs in model.state_dict().items():
         expect_close("PyTorch", theirs, ours[key], f"{name}: {key}")

@@ -111,7 +111,7 @@ def check_many_shards():
     before, done = cached(), train("many")
     assert cached() - before < 100 and "1 unreadable image skipped: 0701.tar (./v1.0/cut: " in done.stderr
     assert weights(done) == weights(train("whole.tar"))
-    blocks = "--shards", "blocks", "--recipe", "fixed", "--schedule", "constant", "--validate", "0.2"
+    blocks = "--shards", "blocks", "--recipe", "manual", "--precision", "float", "--schedule", "constant", "--validate", "0.2"
     train("many", *blocks, "--steps", "9", "--output", "grouped")
     resumed = run(PROGRAM, "train", "--resume", "grouped", "--steps", "20", "--json")
     assert weights(resumed) == weights(train("many", *blocks))

@@ -118,7 +118,7 @@ def check_delta_history():
     import deltalake
 
     deltalake.write_deltalake("log", table(100))
-    common = ["train", "--data", "log", "--label", "label", "--model", "softmax", "--threads", "1", "--recipe", "fixed",
+    common = ["train", "--data", "log", "--label", "label", "--model", "softmax", "--threads", "1", "--recipe", "manual", "--precision", "float",
               "--schedule", "constant", "--json"]
     wanted = json.loads(run(*common, "--steps", "6").stdout)["final_weights_xxh3"]
     run(*common, "--steps", "2", "--output", "logged")

@@ -1,4 +1,4 @@
-"""A program with recipe=auto has the plan and the weights of tally train, and resumes every run exactly."""
+"""A program has the plan and the weights of tally train, and resumes every run exactly."""
 
 import itertools
 import json
@@ -17,6 +17,7 @@ DENSE = "--data synthetic:features=12,classes=4,train=128,test=40 --model mlp:hi
 TABLE = "--data table.csv --label label --model mlp:hidden=8"
 SPARSE, BAG = "--data sparse.libsvm --steps 4 --checkpoint-every 2", "--model mlp:hidden=8,sparse=true"
 STRATEGIES = Path(__file__).resolve().parents[3] / "docs/reference/components/strategy.md"
+COMPAT = Path(__file__).resolve().parents[2] / "compat"
 COMMON = "--threads 1 --checkpoint-every 23 --keep 3"
 FOLDERS = (Path(f"run{i}") for i in itertools.count())
 
@@ -32,9 +33,9 @@ def command(flags, comm=HOSTS):
     return out
 
 
-def program(flags, comm=HOSTS, recipe="auto"):
+def program(flags, comm=HOSTS):
     out = next(FOLDERS)
-    call([PROGRAM, "run", comm, "block", "0", *f"{COMMON} {flags} --recipe {recipe} --output {out}".split()])
+    call([PROGRAM, "run", comm, "block", "0", *f"{COMMON} {flags} --output {out}".split()])
     return out
 
 
@@ -84,6 +85,7 @@ class Plans(unittest.TestCase):
             self.check(f"{DENSE} {flags}")
         self.check(TABLE)
         self.check(f"{SPARSE} {BAG}")
+        self.check(f"{SPARSE} --model mlp:hidden=8")
 
     def test_initial_weights_bring_their_model(self):
         first = program(f"{SPARSE} {BAG}")
@@ -117,14 +119,18 @@ class Plans(unittest.TestCase):
                     program(f"{DENSE} --epochs {epochs} {after} --resume {run}")
                 self.assertEqual(plan(run)[option], plan(program(f"{DENSE} --epochs 2 {after}"))[option])
 
-    def test_run_without_the_full_plan_keeps_its_own(self):
-        """Up to 0.9, a program with recipe=auto had the plans of these recipes."""
-        for flags, recipe in (f"{DENSE} --strategy pdadmm", "derived"), (f"{DENSE} --lr 0.002", "manual"), (TABLE, "derived"):
-            old = program(flags, recipe=recipe)
-            self.assertNotEqual(weights(program(flags)), weights(old))
-            again = program(f"{flags} {resume(old)}")
-            self.assertEqual(weights(again), weights(old))
-            self.assertEqual(weights(program(f"{flags} {resume(again)}")), weights(old))
+    def test_recipes_mean_the_same_for_every_caller(self):
+        for flags in f"{DENSE} --strategy pdadmm --recipe derived", f"{DENSE} --recipe manual", f"{DENSE} --recipe fixed":
+            self.check(flags)
+
+    def test_run_without_stored_flags_keeps_its_options(self):
+        for name, ranks in ("2/runs/outer", 2), ("3/runs/zero", 3):
+            ours, theirs = (Path(shutil.copytree(COMPAT / name, next(FOLDERS))) for _ in range(2))
+            stored = plan(ours)
+            program(f"--resume {ours} --steps 70", f"sim:ranks={ranks}")
+            call([TALLY, "train", *f"{COMMON} --resume {theirs} --steps 70 --comm sim:ranks={ranks}".split()])
+            self.assert_same(ours, theirs)
+            self.assertEqual([plan(ours)[key] for key in ("rate", "batch")], [stored["rate"], stored["batch"]])
 
 
 if __name__ == "__main__":

@@ -17,7 +17,7 @@ for n in 2 3 8; do
             fail "$flags on $n ranks sends $half bytes, and fp32 $full"
     done
 done
-for flags in "--exchange.back full" "--exchange.form all" "--recipe fixed" "--aggregate median"; do
+for flags in "--exchange.back full" "--exchange.form all" "--aggregate median"; do
     read -ra more <<<"$flags"
     [[ $(train 4 --compression bf16 "${more[@]}" | nested options exchange) == *back=full* ]] ||
         fail "$flags does not keep the replies in fp32"

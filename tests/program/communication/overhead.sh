@@ -46,8 +46,8 @@ compare early --early-stop 3
 compare local --mix outer:every=3
 compare sharded --zero
 
-train --model softmax --epochs 5 --recipe fixed --comm sim:ranks=2,alpha=0.02 --output fixed >/dev/null
-(($(saves fixed) == 5)) || fail "--recipe fixed has $(saves fixed) checkpoints in 5 epochs"
+train --model softmax --epochs 5 --checkpoint-every 23 --comm sim:ranks=2,alpha=0.02 --output fixed >/dev/null
+(($(saves fixed) == 5)) || fail "--checkpoint-every gives $(saves fixed) checkpoints in 5 epochs"
 
 train --model softmax --epochs 60 --strategy sparseloco --comm sim:ranks=4,alpha=0.02 >checks.json
 within 0.1 "$(nested time total <checks.json)" \
@@ -63,19 +63,17 @@ for ((i = 0; i < 48; i++)); do
     echo "a good film $text,$((i % 2))" >>texts.csv
 done
 
-# balanced OPTIONS...: only the rounding differs from --recipe fixed, and a resumed run keeps its division.
+# balanced OPTIONS...: only the rounding differs from one rank, and a resumed run keeps its division.
 balanced() {
-    local recipe job=("$@" --optimizer sgd --lr 0.05 --schedule constant --warmup 0 --batch-size 5 --precision float)
+    local job=("${@:1:4}" --optimizer sgd --lr 0.05 --schedule constant --warmup 0 --global-batch-size 15 --precision float)
 
-    for recipe in auto fixed; do
-        rm -rf run
-        train "${job[@]}" --recipe $recipe --comm sim:ranks=3 --steps 6 >$recipe.json
-        train "${job[@]}" --recipe $recipe --comm sim:ranks=3 --steps 2 --output run >/dev/null
-        train --resume run --comm sim:ranks=3 --steps 6 >resumed.json
-        same final_model_xxh3 $recipe.json resumed.json
-    done
-    within 1e-4 "$(field train_loss <auto.json)" "$(field train_loss <fixed.json)" || fail "another loss with $*"
-    [[ $(field final_model_xxh3 <auto.json) != "$(field final_model_xxh3 <fixed.json)" ]] || fail "no text moves with $*"
+    rm -rf run
+    train "${job[@]}" --steps 6 >alone.json
+    train "${job[@]}" "${@:5}" --comm sim:ranks=3 --steps 6 >whole.json
+    train "${job[@]}" "${@:5}" --comm sim:ranks=3 --steps 2 --output run >/dev/null
+    train --resume run --comm sim:ranks=3 --steps 6 >resumed.json
+    same final_model_xxh3 whole.json resumed.json
+    within 1e-4 "$(field train_loss <whole.json)" "$(field train_loss <alone.json)" || fail "another loss with $*"
 }
 balanced --data texts.jsonl --model transformer:layers=1,width=16,heads=2 --batch-shares 1x2x2
 balanced --data texts.csv --model "$golden/classifiers/bert"

@@ -6,7 +6,7 @@ cd "$work" || exit 1
 python3 -c 'print(*(f"x{k}" for k in range(480)), "label", sep=",")
 for i in range(480): print(*(float(k == i) for k in range(480)), "ab"[i % 2], sep=",")' >rows.csv
 
-training=(--data rows.csv --data.scale none --label label --model softmax --recipe fixed --optimizer sgd --schedule constant
+training=(--data rows.csv --data.scale none --label label --model softmax --recipe manual --precision float --optimizer sgd --schedule constant
     --batch-size 4 --validate 0 --threads 1 --shards blocks --strategy async)
 losing=(--epochs 2 --trainer.nap 0.02 --stall-timeout 1 --checkpoint-every 10)
 train() { "$TALLY" train "${training[@]}" --comm sim:ranks=4 --trainer.nap 0.05 "$@" >out 2>&1 || fail "$*: $(tail -n 3 out)"; }

@@ -8,7 +8,7 @@ export TALLY_CACHE_MIN=0 TALLY_BLOCK_BYTES=512
 mkdir a b c
 python3 "$helpers/parts.py" parts 4 12000
 
-training=(--label label --model softmax --shards blocks --recipe fixed --batch-size 256 --epochs 1 --threads 1 --json)
+training=(--label label --model softmax --shards blocks --recipe manual --precision float --batch-size 256 --epochs 1 --threads 1 --json)
 # on_hosts CACHE DATA ARGUMENTS: two ranks on host a, and one on b and on c.  A relative CACHE is each host's own.
 on_hosts() {
     local command=(env "TALLY_CACHE=$1" "$TALLY" train --data "$work/$2" "${training[@]}" "${@:3}")

@@ -9,7 +9,7 @@ near() { within "$1" "$2" "$3" || fail "$4: $2, expected $3"; }
 
 python3 "$generator" parts 40 100
 in_blocks() { TALLY_CACHE_MIN=0 TALLY_BLOCK_BYTES=${bytes:-200} "$TALLY" "$@"; }
-fixed=(train "${small[@]}" --shards blocks:window=0.2 --recipe fixed --schedule constant --global-batch-size 48
+fixed=(train "${small[@]}" --shards blocks:window=0.2 --recipe manual --precision float --schedule constant --global-batch-size 48
     --class-weights balanced --quiet --json)
 
 # Other ranks take the same steps, also after resuming, and hold out the same samples.
@@ -40,7 +40,7 @@ on_hosts() { $MPIEXEC -n 1 -wdir "$work/a" "$TALLY" train "$@" : -n 2 -wdir "$wo
 private=("${small[@]}" --shards local --quiet --json)
 
 # With whole shards as batches, the steps are those on the pooled rows.
-whole=(--validate 0 --steps 20 --recipe fixed --class-weights balanced --test-data "$work/parts/part-015.csv")
+whole=(--validate 0 --steps 20 --recipe manual --precision float --class-weights balanced --test-data "$work/parts/part-015.csv")
 near 1e-3 "$(on_hosts "${private[@]}" "${whole[@]}" --batch-size 600 | field test_loss)" \
     "$("$TALLY" train "${private[@]}" "${whole[@]}" --data pooled --batch-size 1500 | field test_loss)" "private files"
 for method in "--strategy async" "--strategy auto" "--mix federated --lr 0.2"; do

@@ -20,7 +20,7 @@ TALLY = os.environ["TALLY"]
 TABLE = ["--label", "y", "--model", "softmax"]
 IMAGES = ["--data.size", "4", "--model", "softmax"]
 TOKENS = ["--data.length", "8", "--model", "transformer:layers=1,width=8,heads=1"]
-FIXED = ["--recipe", "fixed", "--schedule", "constant", "--threads", "1", "--batch-size", "8"]
+FIXED = ["--recipe", "manual", "--precision", "float", "--schedule", "constant", "--threads", "1", "--batch-size", "8"]
 MPIEXEC = os.environ.pop("MPIEXEC")  # tally launch would take it for a program
 draw = random.Random(0)
 

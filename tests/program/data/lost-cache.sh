@@ -10,7 +10,7 @@ export TALLY_CACHE=cache TALLY_CACHE_MIN=0 TALLY_BLOCK_BYTES=1000 OMPI_MCA_odls_
 # shellcheck disable=SC2086
 on_hosts() { timeout -k 5 120 $MPIEXEC -n 1 -wdir "$work/a" "$TALLY" "$@" : -n 1 -wdir "$work/b" "$TALLY" "$@"; }
 steps=120
-job=(train --data parts --label label --model softmax --shards blocks --recipe fixed --schedule constant --validate 0
+job=(train --data parts --label label --model softmax --shards blocks --recipe manual --precision float --schedule constant --validate 0
     --batch-size 200 --threads 1 --quiet --json --steps "$steps")
 for host in a b; do python3 "$generator" $host/parts 4 1000; done
 

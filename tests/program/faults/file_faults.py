@@ -44,7 +44,7 @@ JOBS = {
     "early": f"{STEPS} --epochs 9 --checkpoint-every 8 --optimizer adam --lr 0.5 --early-stop 2",
     "back": ALLREDUCE,  # to best/, from the finished run
     "fork": ALLREDUCE,  # the same into a new folder
-    "csv": "--data rows.csv --label y --model softmax --validate 50 --recipe fixed --batch-size 50 --epochs 1",
+    "csv": "--data rows.csv --label y --model softmax --validate 50 --recipe manual --precision float --batch-size 50 --epochs 1",
 }
 
 # A fault at every such call of a job, in the selection "saves": (fault, call, path).

@@ -39,7 +39,7 @@ for seed in 1 2 3; do
 done
 
 # A dense model stays dense.
-train --model mlp:hidden=8 --recipe fixed --steps 2 --output dense --quiet >/dev/null
+train --model mlp:hidden=8,sparse=false --steps 2 --output dense --quiet >/dev/null
 "$TALLY" train --resume dense --steps 4 --output dense --quiet >/dev/null || fail "resuming a dense run"
 train --init-from dense --steps 2 --output tuned --quiet >/dev/null || fail "starting from a dense run"
 has_table dense || has_table tuned && fail "a dense model changed"

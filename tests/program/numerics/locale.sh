@@ -6,8 +6,8 @@
 
 # train NAME OPTIONS...: on threads of the library.
 train() {
-    "$C_PROGRAM" run sim:ranks=3,alpha=0.0001 block 0 --threads 1 --recipe auto --steps 4 --output "$1" "${@:2}" &&
-        "$C_PROGRAM" run sim:ranks=3,alpha=0.0001 block 0 --threads 1 --recipe auto --steps 6 --output "$1" "${@:2}" \
+    "$C_PROGRAM" run sim:ranks=3,alpha=0.0001 block 0 --threads 1 --steps 4 --output "$1" "${@:2}" &&
+        "$C_PROGRAM" run sim:ranks=3,alpha=0.0001 block 0 --threads 1 --steps 6 --output "$1" "${@:2}" \
             --resume "$1" &&
         "$C_PROGRAM" dist_optimizer self block 8 --optimizer adam:beta2=0.95 &&
         cksum <"$1/checkpoints/step-000000000006/weights.safetensors"

@@ -73,7 +73,7 @@ done
 
 chooses '^--strategy allreduce --balance true$' $what $fast,speeds=1x1x4
 chooses 'sparseloco.* --balance true$' $what $slow,speeds=1x1x4 --trainer.flops 2e7
-for option in --balance "--balance false" "--batch-shares 1x1x4" "--recipe fixed"; do
+for option in --balance "--balance false" "--batch-shares 1x1x4"; do
     chooses "$exact" $what $fast,speeds=1x1x4 $option
 done
 single="$what $fast,speeds=1x1x8 --batch-size 1 --trainer.flops 2e7" # a batch that cannot be divided

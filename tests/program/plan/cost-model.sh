@@ -36,8 +36,8 @@ def compare(row, options, bytes_error=0.05):
         wrong.append(options)
 
 # One epoch, so that no evaluation interrupts the rounds.
-RUN = f"{MLP} --recipe fixed --batch-size 1 --lr 1e-4 --steps 240 --trainer.nap 0.02"
-rows = predict(f"{MLP} --recipe fixed --compression topk")
+RUN = f"{MLP} --recipe manual --precision float --batch-size 1 --lr 1e-4 --steps 240 --trainer.nap 0.02"
+rows = predict(f"{MLP} --recipe manual --precision float --compression topk")
 for name in ("allreduce", "vote", "powersgd", "diloco"):
     compare(rows[name], f"{RUN} --strategy {name}")
 compare(rows["sparseloco"], f"{RUN} --strategy sparseloco", 0.15)  # its messages vary in length
@@ -58,9 +58,9 @@ for keys in ("delay=0", "delay=1", "delay=4,bits=32"):
 for options in ("--mix outer:state=average", "--mix outer:delay=1", "--mix outer --groups 2", "--mix streaming:every=6",
                 "--mix gossip", "--mix gossip:method=choco,graph=ring --compression topk", "--mix federated:method=scaffold",
                 "--zero", "--aggregate geometric_median"):
-    compare(predict(f"{MLP} --recipe fixed {options}")["custom"], f"{RUN} {options}")
+    compare(predict(f"{MLP} --recipe manual --precision float {options}")["custom"], f"{RUN} {options}")
 for options in ("--trainer server:servers=2", "--trainer server:servers=all --compression topk:k=0.1"):
-    compare(predict(f"{MLP} --recipe fixed {options}")["server, asynchronous"], f"{RUN} {options}")
+    compare(predict(f"{MLP} --recipe manual --precision float {options}")["server, asynchronous"], f"{RUN} {options}")
 for options in ("--trainer server --consistency bsp", "--trainer server --consistency downpour:pull=10"):
     compare(predict(f"{MLP} {options}")["server, custom"], f"{RUN} {options}")
 for options in ("--trainer server --consistency lookahead --optimizer adamw", "--trainer server --consistency local_sgd"):

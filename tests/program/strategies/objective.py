@@ -53,7 +53,7 @@ def class_weights():
     for method in "", SERVER, f"{SERVER} --consistency bsp", "--mix outer:every=2", "--mix outer:every=2 --batch-shares 1x3":
         expect_prior(0.5, f"--class-weights balanced --batch-size 2 {method}", 2)
     expect_prior(0.5, "--class-weights balanced --batch-size 1", 1)
-    expect_prior(0.1, "--class-weights balanced --batch-size 1 --recipe fixed", 1)
+    expect_prior(0.5, "--class-weights balanced --batch-size 1 --recipe fixed", 1)
 
 
 def unequal_shards():

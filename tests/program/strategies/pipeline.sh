@@ -16,7 +16,7 @@ expect_losses() {
 
 # train RUN RANKS OPTIONS: 20 steps of the current options on simulated ranks, whose sends wait for their receives.
 train() {
-    "$TALLY" train --steps 20 --log-every 1 --threads 1 --quiet --json --recipe fixed "${options[@]}" --output "$1" \
+    "$TALLY" train --steps 20 --log-every 1 --threads 1 --quiet --json --recipe manual --precision float "${options[@]}" --output "$1" \
         --comm "sim:ranks=$2,rendezvous=true" "${@:3}" >"$1.json" || fail "$*"
 }
 
@@ -32,7 +32,7 @@ train one 1 --accumulate 6
 train five 5 --accumulate 6 --pipeline 5
 train all 6 --accumulate 3 --pipeline 3 --zero --recompute
 ranks 2 train "${options[@]}" --steps 20 --log-every 1 --threads 1 --quiet --json --accumulate 6 --pipeline 2 \
-    --recipe fixed --output real --trace trace.json >real.json || fail "2 ranks"
+    --recipe manual --precision float --output real --trace trace.json >real.json || fail "2 ranks"
 for run in five all real; do expect_losses one "$run"; done
 [ "$(field parameters <one.json)" = "$(grep -o '"parameters":[0-9]*,"precision' all.json | tr -dc 0-9)" ] ||
     fail "parameters: $(cat all.json)"
@@ -157,7 +157,7 @@ expect_losses lora lora-3
 
 # ---- the batch is divided unless --accumulate is given ----
 
-divides() { "$TALLY" train --dry-run "${@:2}" 2>/dev/null | sed -n 's/^\(batch\|accumulate\) = //p' | xargs | grep -qx "$1"; }
+divides() { "$TALLY" train --dry-run "${@:2}" 2>/dev/null | sed -n 's/^\(batch-size\|accumulate\) = //p' | xargs | grep -qx "$1"; }
 divides "4 8" --pipeline 2 || fail "a batch of 32"
 divides "1 37" --pipeline 3 --batch-size 37 || fail "a prime batch size"
 divides "32 1" --pipeline 2 --accumulate 1 || fail "--accumulate 1"
