@@ -195,14 +195,14 @@ static tally_status add_tensors(tally_objective *f, bool keeps)
 
 /* ---- the run ---- */
 
-tally_status errand_set(tally_run *run, const char *assignments)
+tally_status errand_set(tally_run *run, const char *settings)
 {
     char name[64], value_text[256];
     int used;
 
-    while (sscanf(assignments, " %63[^= ]=%255s%n", name, value_text, &used) == 2) {
+    while (sscanf(settings, " %63[^= ]=%255s%n", name, value_text, &used) == 2) {
         TALLY_TRY(tally_run_set(run, name, value_text));
-        assignments += used;
+        settings += used;
     }
     return TALLY_OK;
 }

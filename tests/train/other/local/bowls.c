@@ -64,14 +64,14 @@ static tally_status look(tally_run *job, const tally_score *score, double rate,
     return run_hooks_call(job, score, rate, stop);
 }
 
-static tally_status descend(tally_comm *c, void *assignments)
+static tally_status descend(tally_comm *c, void *settings)
 {
     tally_objective f = {.ops = &bowl_of_each, .inner = c};
     tally_run job = {.objective = &f};
 
     tally_status status =
         tally_layout_add(&f.layout, "w", TALLY_WEIGHT, 1, (size_t[]){BOWLS_LENGTH});
-    if (!status) status = errand_set(&job, assignments);
+    if (!status) status = errand_set(&job, settings);
     if (!status) status = open_manual(&job, c);
     job.after_step = look;
     if (!status) status = tally_run_train(&job);
@@ -83,11 +83,11 @@ static tally_status descend(tally_comm *c, void *assignments)
 
 void bowls_run(const char *mix, int steps, double rate)
 {
-    char assignments[256];
+    char settings[256];
 
-    snprintf(assignments, sizeof assignments, "rule=sgd rate=%g steps=%d mix=%s", rate,
-             steps, mix);
-    expect_ok(tally_launch("sim:ranks=16", descend, assignments));
+    snprintf(settings, sizeof settings, "rule=sgd rate=%g steps=%d mix=%s", rate, steps,
+             mix);
+    expect_ok(tally_launch("sim:ranks=16", descend, settings));
 }
 
 double bowls_miss(int step)

@@ -60,7 +60,7 @@ typedef struct census {
 static tally_status train(tally_comm *c, void *context)
 {
     census *of = context;
-    const char *const assignments[][2] = {
+    const char *const settings[][2] = {
         {"model",   "softmax"            },
         {"rate",    "0.5"                },
         {"batch",   "8"                  },
@@ -72,8 +72,8 @@ static tally_status train(tally_comm *c, void *context)
     tally_run job = {0};
     tally_status status = TALLY_OK;
 
-    for (size_t i = 0; !status && i < sizeof assignments / sizeof *assignments; i++)
-        status = tally_run_set(&job, assignments[i][0], assignments[i][1]);
+    for (size_t i = 0; !status && i < sizeof settings / sizeof *settings; i++)
+        status = tally_run_set(&job, settings[i][0], settings[i][1]);
     if (!status) status = open_manual(&job, c);
     if (!status) status = tally_run_train(&job);
     if (c->rank == 0) of->loss = job.result.test_loss;

@@ -38,7 +38,7 @@ static tally_status observe(tally_run *run, const tally_score *score, double rat
     return run_hooks_call(run, score, rate, stop);
 }
 
-static tally_status train(tally_comm *c, void *assignments)
+static tally_status train(tally_comm *c, void *settings)
 {
     static const tally_objective_ops quadratic = {.name = "quadratic",
                                                   .gradient = gradient};
@@ -47,7 +47,7 @@ static tally_status train(tally_comm *c, void *assignments)
     tally_status status =
         tally_layout_add(&f.layout, "w", TALLY_WEIGHT, 1, (size_t[]){LENGTH});
 
-    if (!status) status = errand_set(&run, assignments);
+    if (!status) status = errand_set(&run, settings);
     if (!status) status = open_manual(&run, c);
     run.after_step = observe;
     if (!status) status = tally_run_train(&run);
@@ -62,12 +62,12 @@ static void check(const char *name, const char *options)
     json_t *reference = golden_open(name);
     size_t count;
     double *x = golden_numbers(golden_at(reference, "x"), &count);
-    char assignments[512];
+    char settings[512];
 
     observed_step = (uint64_t)golden_number(reference, "hyper.steps", 0);
-    snprintf(assignments, sizeof assignments, "rate=%g steps=100 %s",
+    snprintf(settings, sizeof settings, "rate=%g steps=100 %s",
              golden_number(reference, "hyper.lr", 0), options);
-    expect_ok(tally_launch("sim:ranks=3", train, assignments));
+    expect_ok(tally_launch("sim:ranks=3", train, settings));
     cr_assert(eq(sz, count, LENGTH));
     for (size_t i = 0; i < count; i++)
         cr_assert(epsilon_eq(dbl, (double)observed[i], x[i], 2e-5), "%s: weight %zu",
