@@ -140,11 +140,13 @@ tally_status tally_store_look_for_silence(tally_store *s)
 {
     if (s->arrivals.replays) return TALLY_OK;
     if (!tally_store_coordinates(s) && can_lose_worker(s)) return TALLY_OK;
-    for (int m = 0; m < s->count; m++) {
-        tally_client *p = &s->clients[m];
+    /* This runs after every message, so it reads the clock once, not for each worker. */
+    const double now = tally_store_now(s);
 
-        if (p->presence == WORKING && is_silent(s, p)) return tally_store_give_up(s, p);
-    }
+    for (tally_client *p = s->clients; p < s->clients + s->count; p++)
+        if (p->presence == WORKING && now - p->heard >= s->job->patience &&
+            is_silent(s, p))
+            return tally_store_give_up(s, p);
     return TALLY_OK;
 }
 
@@ -160,9 +162,10 @@ tally_status tally_store_take_back(tally_store *s, tally_client *p)
 
 tally_status tally_store_heard(tally_store *s, tally_client *p)
 {
-    if (p->presence != WAITING)
-        p->max_quiet = fmax(p->max_quiet, tally_store_now(s) - p->heard);
-    p->heard = tally_store_now(s);
+    const double now = tally_store_now(s);
+
+    if (p->presence != WAITING) p->max_quiet = fmax(p->max_quiet, now - p->heard);
+    p->heard = now;
     if (p->presence != LOST || s->arrivals.replays) return TALLY_OK;
     return tally_store_coordinates(s) ? tally_store_take_back(s, p) : TALLY_OK;
 }
