@@ -99,6 +99,8 @@ typedef struct tally_checkpoint {
     int stage, stages;
     const struct tally_net *stage_net; /* load: the network, if it is a stage */
     tally_remote remote;
+    /* save: what the ranks do while they wait; NULL unless the arrays are copies. */
+    const struct trainer_serving *serving;
     /* A private file has the number of its rank's position in this order (comm/nodes.h). */
     const struct tally_nodes *rank_order;
     /* load, optional: sees a checkpoint before its arrays are read, and sets is_reset or refuses it. */

@@ -95,9 +95,11 @@ static void add_score(const void *context, void *sum, const void *record)
 }
 
 /* *score <- its sum over the ranks.  status: of computing it. */
-static tally_status add_scores(tally_comm *c, tally_status status, tally_score *score)
+static tally_status add_scores(const tally_run *run, tally_comm *c, tally_status status,
+                               tally_score *score)
 {
-    status = tally_agree(c, status);
+    status =
+        serving_agree(run->breathe ? &run->learner->control.serving : NULL, c, status);
     if (!status) status = tally_fold_record(c, score, sizeof *score, add_score, NULL);
     if (status) *score = (tally_score){0};
     return status;
@@ -121,7 +123,7 @@ tally_status run_score_subset(tally_run *run, tally_split split, uint64_t max,
     const comm_purpose before = comm_usage_switch(run->comm, COMM_EVALUATION);
     tally_status status =
         run->score ? score_by_trainer(run, split, recorder, score)
-                   : add_scores(run->crew,
+                   : add_scores(run, run->crew,
                                 score_locally(run, split, max, recorder, score), score);
 
     if (!status && recorder && score->count)
@@ -136,8 +138,8 @@ tally_status run_score_initial(tally_run *run, tally_split split, uint64_t max,
 {
     *score = (tally_score){0};
     return add_scores(
-        run->comm, score_own_samples(run, run->comm, run->w, split, max, NULL, score),
-        score);
+        run, run->comm,
+        score_own_samples(run, run->comm, run->w, split, max, NULL, score), score);
 }
 
 tally_status run_score_split(tally_run *run, tally_split split, tally_score *score,

@@ -1,13 +1,14 @@
 /* statistics.c — recomputes the statistics of batch normalization for given weights.
  *
  * The running statistics of a worker belong to its own weights and samples, and not to those of a
- * server or to an average.  So rank 0 passes random training batches through the model, and takes the
+ * server or to an average.  So the run passes random training batches through the model, and takes the
  * mean of their statistics (Izmailov et al., Averaging Weights Leads to Wider Optima and Better
  * Generalization, 2018, arXiv:1803.05407).  A pass moves a running value b to b', so
  *
  *     the batch's statistic = b + (b' - b) / momentum
  *
- * which leaves a frozen layer as it is.  In a pipeline, the stages of the first replica do this together. */
+ * which leaves a frozen layer as it is.  Rank 0 does this, or the stages of the first replica of a pipeline.
+ * Parameter servers divide the batches among them, and serve between two. */
 
 #include "run/training/statistics.h"
 
@@ -17,6 +18,7 @@
 #include "base/declaration.h"
 #include "base/option.h"
 #include "base/scalar.h"
+#include "comm/collective/records/fold.h"
 #include "comm/collective/reduce.h"
 #include "data/shards.h"
 #include "kernels/random/random.h"
@@ -28,6 +30,7 @@
 #include "run/setup/batch_norm.h"
 #include "run/setup/stages.h"
 #include "run/training/subset.h"
+#include "train/trainer.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -120,9 +123,17 @@ static void apply_change(const tally_objective *net, const double *change,
     }
 }
 
-/* b: the running statistics, and then the result.  A server does not serve meanwhile, since the state
- * of a checkpoint must stay that of w. */
-static tally_status recompute(tally_run *run, const tally_real *w, tally_real *b)
+/* Whether all servers take batches, which needs the same samples on each. */
+static bool is_divided(const tally_run *run)
+{
+    return tally_trainer_has(run->trainer, TALLY_HAS_CONSISTENCY) &&
+           !tally_sampler_order(&run->sampler) && !run_internals_of(run)->data_host;
+}
+
+/* change <- this rank's part of the mean of b' - b. */
+static tally_status measure_change(tally_run *run, const tally_real *w,
+                                   const tally_real *b, const trainer_serving *serving,
+                                   double *change)
 {
     tally_objective *net = &run->net;
     pipeline *stage = run_pipeline_of(run);
@@ -130,13 +141,15 @@ static tally_status recompute(tally_run *run, const tally_real *w, tally_real *b
     const size_t samples = tally_min(count_samples(run), all.count),
                  size = tally_min(run->options->batch, samples);
     const size_t batches = samples / size, length = net->kept.length;
+    const tally_span part = is_divided(run)
+                                ? tally_shard(batches, run->crew->rank, run->crew->size)
+                                : (tally_span){0, batches};
     TALLY_SCOPED uint64_t *rows = tally_allocate(size, sizeof *rows);
-    TALLY_SCOPED double *change = tally_allocate(length, sizeof *change);
     TALLY_SCOPED tally_real *own = tally_allocate(length, sizeof *own);
 
-    if (!rows || !change || !own)
+    if (!rows || !own)
         return TALLY_FAIL(MEMORY, "no memory for %zu batch statistics", length);
-    for (size_t k = 0; k < batches; k++) {
+    for (size_t k = part.first; k < part.first + part.count; k++) {
         const tally_samples s = {.split = TALLY_TRAIN,
                                  .rows = rows,
                                  .count = size,
@@ -157,13 +170,30 @@ static tally_status recompute(tally_run *run, const tally_real *w, tally_real *b
             change[i] += ((double)net->buffers[i] - (double)b[i]) / (double)batches;
         tally_buffers_restore(net, own);
         TALLY_TRY(status);
+        serving_for(serving, 0);
     }
-    apply_change(net, change, b);
+    return TALLY_OK;
+}
+
+/* b: the running statistics, and then the result. */
+static tally_status recompute(tally_run *run, const tally_real *w, tally_real *b,
+                              const trainer_serving *serving)
+{
+    const size_t length = run->net.kept.length;
+    TALLY_SCOPED double *change = tally_allocate(length, sizeof *change);
+    tally_status status =
+        change ? measure_change(run, w, b, serving, change)
+               : TALLY_FAIL(MEMORY, "no memory for %zu batch statistics", length);
+
+    if (is_divided(run)) status = serving_agree(serving, run->crew, status);
+    if (status || !change) return status;
+    if (is_divided(run)) TALLY_TRY(tally_fold_doubles(run->crew, change, length));
+    apply_change(&run->net, change, b);
     return TALLY_OK;
 }
 
 static tally_status fit_once(tally_run *run, const tally_real *w, tally_real *b,
-                             size_t bytes)
+                             size_t bytes, const trainer_serving *serving)
 {
     fitted_statistics *last = &run_internals_of(run)->statistics;
     const uint64_t key =
@@ -173,14 +203,14 @@ static tally_status fit_once(tally_run *run, const tally_real *w, tally_real *b,
                        (last->start != start && memcmp(b, last->buffers, bytes) != 0);
     const pipeline *stage = run_pipeline_of(run);
 
-    if (stage)
-        TALLY_TRY(tally_all_reduce_once(stage->stage_comm, &is_stale, 1, TALLY_INT32,
-                                        TALLY_LARGEST));
+    if (stage || is_divided(run))
+        TALLY_TRY(tally_all_reduce_once(stage ? stage->stage_comm : run->crew,
+                                        &is_stale, 1, TALLY_INT32, TALLY_LARGEST));
     if (!is_stale && last->buffers) {
         memcpy(b, last->buffers, bytes);
         return TALLY_OK;
     }
-    TALLY_TRY(recompute(run, w, b));
+    TALLY_TRY(recompute(run, w, b, serving));
     if (!last->buffers) TALLY_TRY(tally_buffers_allocate(&run->net, &last->buffers));
     memcpy(last->buffers, b, bytes);
     last->key = key;
@@ -188,14 +218,17 @@ static tally_status fit_once(tally_run *run, const tally_real *w, tally_real *b,
     return TALLY_OK;
 }
 
-tally_status run_fit_statistics(tally_run *run, const tally_real *w)
+tally_status run_fit_statistics(tally_run *run, const tally_real *w,
+                                const trainer_serving *serving)
 {
     if (!needs_fitting(run)) return TALLY_OK;
     tally_comm *replicas = run_replicas_of(run, run->crew);
     tally_real *b = run->learner->buffers.mean;
     const size_t bytes = tally_buffers_statistics(&run->net) * sizeof *b;
 
-    TALLY_TRY(tally_agree(run->crew,
-                          replicas->rank == 0 ? fit_once(run, w, b, bytes) : TALLY_OK));
+    TALLY_TRY(serving_agree(serving, run->crew,
+                            replicas->rank == 0 || is_divided(run)
+                                ? fit_once(run, w, b, bytes, serving)
+                                : TALLY_OK));
     return tally_broadcast(replicas, 0, b, bytes);
 }

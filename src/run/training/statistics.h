@@ -5,6 +5,8 @@
 
 #include "tally/run.h"
 
+#include "train/common/serving.h"
+
 /* The last result, since one step may be validated, tested and saved. */
 typedef struct fitted_statistics {
     tally_real *buffers; /* owned; NULL: there is none */
@@ -13,7 +15,9 @@ typedef struct fitted_statistics {
 } fitted_statistics;
 
 /* run->learner->buffers.mean <- the statistics of w, if the running ones were taken at other weights
- * or on a part of the data.  Training is not affected.  Collective over the checkpoint ranks. */
-tally_status run_fit_statistics(tally_run *run, const tally_real *w);
+ * or on a part of the data.  Training is not affected.  serving: NULL if the optimizer's state must not
+ * change meanwhile.  Collective over the checkpoint ranks. */
+tally_status run_fit_statistics(tally_run *run, const tally_real *w,
+                                const trainer_serving *serving);
 
 #endif

@@ -3,7 +3,7 @@
 #ifndef TALLY_TRAIN_COMMON_CONTROL_H
 #define TALLY_TRAIN_COMMON_CONTROL_H
 
-#include "tally/comm.h"
+#include "train/common/serving.h"
 
 /* Why a trainer has ended on all ranks, as with PETSc's KSPConvergedReason. */
 typedef enum end_reason {
@@ -37,6 +37,7 @@ typedef struct trainer_control {
     end_reason reason;
     trainer_barrier barrier;
     trainer_interrupt interrupt;
+    trainer_serving serving;
     struct evaluation_team *evaluation_team; /* borrowed; may be NULL */
     /* The steps after which the run will next save, log and read its clock; 0: none.  They are
      * the same on all ranks that hold weights, which must not have trained past check_step when

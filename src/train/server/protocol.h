@@ -52,6 +52,7 @@ enum { /* numbers of the channels exchange and control */
        TAG_STEP = SERVER_CONTROL_TAG,
        TAG_LOSS,
        TAG_PLUGIN,
+       TAG_BARRIER,
        TAG_TO_ITSELF /* added to a number of the exchange channel */
 };
 

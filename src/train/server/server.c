@@ -283,7 +283,8 @@ static tally_status snapshot(tally_run *run)
 static tally_status serve_meanwhile(tally_run *run)
 {
     tally_store *s = run->held;
-    const tally_status status = tally_store_poll(s);
+    const tally_status status =
+        s->failure ? tally_store_failure(s) : tally_store_poll(s);
 
     s->reporter.is_broken |= status != TALLY_OK;
     return status;
@@ -342,10 +343,12 @@ static tally_status train(tally_run *run)
         run->held = &s;
         run->snapshot = snapshot;
         run->breathe = serve_meanwhile;
+        run->learner->control.serving = tally_store_serving(&s);
     }
     if (!status) suggest_more_servers(run);
     if (!status) status = take_part(&s, serves, works);
     run->snapshot = run->breathe = NULL;
+    run->learner->control.serving = (trainer_serving){0};
     if (serves && s.tale && s.tale->lost) run->comm->ragged = true;
     tally_store_close(&s);
     tally_near_close(&near);

@@ -168,6 +168,22 @@ class Intervals(InFolder):
         self.assertGreater(len(series("run", "checkpoint/seconds")), 8)
         self.assertLess(result["time"]["checkpoints"] + result["time"]["evaluation"], 0.05 * result["time"]["total"])
 
+    def test_workers_train_during_a_save(self):
+        """A checkpoint has the state of its step, also if the save outlasts the interval of 0.1 s."""
+        files = ["weights.safetensors", "state.safetensors"]
+        for i, flags in enumerate(["1 --trainer.computes false", "3", "2 --consistency bsp"]):
+            with self.subTest(flags):
+                job = (f"--data digits --model resnet:depth=8 --batch-size 4 --steps 40 --checkpoint-every 10 --keep 4 "
+                       f"--strategy async --trainer.nap 0.01 --trainer.servers {flags} {network(5)},save_seconds=")
+                fast, slow, _ = (train(f"{job}{seconds} --output {i}-{seconds}")[0] for seconds in (0, 0.08, 1))
+                self.assertAlmostEqual(slow["seconds"] - fast["seconds"], 0.08, delta=0.02)  # the last save
+                for seconds in 0.08, 1:
+                    first, *_ = names = sorted(os.listdir(f"{i}-{seconds}/checkpoints"))
+                    for name in names if "bsp" in flags else [first]:
+                        folders = (f"{i}-{s}/checkpoints/{name}" for s in (0, seconds))
+                        self.assertEqual(filecmp.cmpfiles(*folders, files, False)[0], files)
+                    self.assertEqual(saved(f"{i}-{seconds}"), [10, 20, 30, 40])
+
     def test_short_epochs_are_not_all_saved_but_the_best_is(self):
         """A checkpoint takes an epoch or more.  The high rate makes an early epoch the best."""
         for name in "bsp", "async", "servers", "hogwild", "admm", "layerwise":

@@ -61,9 +61,11 @@ sim_charges sim_charges_of(const tally_comm *c);
 /* Whether a seed or a fault disturbs the ranks, in the same way in every run. */
 bool sim_is_seeded(const tally_comm *c);
 
-/* Charge a simulated rank eval_seconds for each sample, and save_seconds. */
+/* Charges a simulated rank eval_seconds for each sample. */
 void sim_charge_evaluation(tally_comm *c, uint64_t samples);
-void sim_charge_checkpoint(tally_comm *c);
+
+/* The option save_seconds; 0 for other ranks. */
+double sim_save_seconds(const tally_comm *c);
 
 /* The model of heartbeats: a simulated rank is alive whatever it computes, except for so many
  * seconds after this call, and after its end.  Other ranks ignore the call. */

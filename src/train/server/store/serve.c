@@ -93,8 +93,7 @@ tally_status tally_store_take(tally_store *s, size_t which, const tally_note *wh
     return tally_store_answer(s);
 }
 
-/* Takes what comes first before the deadline or the next check; *any: something did. */
-static tally_status wait_once(tally_store *s, double deadline, bool *any)
+tally_status tally_store_wait(tally_store *s, double deadline, bool *any)
 {
     tally_request **list = s->wire->watched;
     size_t n = tally_store_watch(s, list);
@@ -115,7 +114,7 @@ tally_status tally_store_drain(tally_store *s)
     bool any = true;
 
     while (any && !is_full(s))
-        TALLY_TRY(wait_once(s, 0, &any));
+        TALLY_TRY(tally_store_wait(s, 0, &any));
     return tally_store_tick(s, false);
 }
 
@@ -161,7 +160,7 @@ tally_status tally_store_serve(tally_store *s)
         bool any;
 
         tally_trace_step(s->job->comm->trace, tally_store_step(s) + 1);
-        TALLY_TRY(wait_once(s, (double)INFINITY, &any));
+        TALLY_TRY(tally_store_wait(s, (double)INFINITY, &any));
         TALLY_TRY(tally_store_tick(s, true));
     }
     tally_trace_do(s->job->comm, "finish");

@@ -7,6 +7,7 @@
  *     push.c       a complete push, from validation to the reply
  *     wire.c       room for messages, and letting go of them
  *     steps.c      reports the steps that are done, and ends the run
+ *     reporting.c  serves during such a report
  *     ending.c     ends the workers
  *     failure_detection.c   who is silent, and who speaks again
  *     faults.c     which pushes are refused
@@ -29,7 +30,7 @@ typedef struct server_notes {
 } server_notes;
 
 struct tally_wire {
-    tally_request **watched; /* owned: room for tally_store_watch_most */
+    tally_request **watched; /* owned: room for tally_store_watch_most, and one more */
     size_t *whose;           /* owned: beside it; a worker, STEP or LOSS */
     tally_request *slices;   /* owned: two for each server, of snapshot.c */
     server_notes steps, losses;
@@ -37,6 +38,11 @@ struct tally_wire {
     loss_note loss;
     bool step_due;
 };
+
+/* ---- serve.c ---- */
+
+/* Takes what comes first before the deadline or the next check; *any: something did. */
+tally_status tally_store_wait(tally_store *s, double deadline, bool *any);
 
 /* ---- replies.c ---- */
 

@@ -47,6 +47,9 @@ tally_status tally_store_drain(tally_store *s);
  * time.  *seconds <- the time that remains. */
 tally_status tally_store_serve_next(tally_store *s, double *seconds);
 
+/* How the run serves while it reports a step. */
+trainer_serving tally_store_serving(tally_store *s);
+
 /* Whether tally_store_tick has a step to report. */
 bool tally_store_has_report(const tally_store *s);
 

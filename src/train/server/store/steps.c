@@ -41,7 +41,7 @@ static tally_status observe(tally_store *s, const step_note *note)
     const tally_status status = step_reporter_report(
         r, note->step, &note->score, note->rate, note->kind == NOTE_STOP);
     s->reporting = false;
-    return status;
+    return s->failure ? tally_store_failure(s) : status;
 }
 
 static uint64_t count_pushes(const tally_store *s)

@@ -41,6 +41,12 @@ void tally_server_tell(const tally_observer *o, void (*callback)(void *, const c
     if (callback) callback(o->context, message);
 }
 
+tally_status tally_store_failure(const tally_store *s)
+{
+    if (s->failure) tally_error_restore(&s->error);
+    return s->failure;
+}
+
 bool tally_store_coordinates(const tally_store *s)
 {
     return s->index == 0;

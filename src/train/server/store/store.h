@@ -70,6 +70,8 @@ struct tally_store {
     bool awaits_state;    /* that the workers were asked for with `end` */
     char divergence[256]; /* its message; "": this server has found none */
     bool reporting;
+    tally_status failure; /* to serve during a report, with its error */
+    tally_error error;
     bool has_named_max_lead;
     bool changed; /* since the last answer: workers that wait may be free to start */
     struct tally_wire *wire; /* owned: serve.c's */
@@ -83,6 +85,9 @@ void tally_server_tell(const tally_observer *o, void (*callback)(void *, const c
                        const char *format, ...) TALLY_PRINTF(3, 4);
 #define tally_store_warn(s, ...)                                                       \
     tally_server_tell((s)->job->observer, (s)->job->observer->warned, __VA_ARGS__)
+
+/* Returns s->failure, with its message. */
+tally_status tally_store_failure(const tally_store *s);
 
 /* Whether this is server 0, which deals tickets and reports steps. */
 bool tally_store_coordinates(const tally_store *s);

@@ -79,7 +79,7 @@ tally_status tally_store_open_wire(tally_store *s)
     struct tally_wire *w = tally_arena_allocate(arena, 1, sizeof *w);
 
     if (w) {
-        w->watched = tally_arena_allocate(arena, watched, sizeof *w->watched);
+        w->watched = tally_arena_allocate(arena, watched + 1, sizeof *w->watched);
         w->whose = tally_arena_allocate(arena, watched, sizeof *w->whose);
         w->slices =
             tally_arena_allocate(arena, 2 * (size_t)s->servers, sizeof *w->slices);
