@@ -19,25 +19,6 @@ static bool is_not_strategy(const char *name)
     return strcmp(name, "strategy") != 0;
 }
 
-/* A flag has the lowest origin at which it wins, so that the keys of a run file still count. */
-static tally_status set_candidate(settings *plan, const char *candidate)
-{
-    tally_substring words = {candidate, strlen(candidate)}, flag, word;
-    char name[TALLY_LABEL_MOST], field[TALLY_LABEL_MOST], value[TALLY_CHOICE_TEXT_MOST];
-
-    while (tally_substring_next(&words, &flag) && tally_substring_next(&words, &word)) {
-        snprintf(name, sizeof name, "%.*s", (int)flag.length - 2, flag.at + 2);
-        snprintf(value, sizeof value, "%.*s", (int)word.length, word.at);
-        const bool overrides =
-            strchr(name, '.') ||
-            tally_settings_winner(plan, tally_config_field(name, field));
-
-        TALLY_TRY(tally_settings_set_from(
-            plan, overrides ? TALLY_FROM_COMMAND : TALLY_FROM_FILE, NULL, name, value));
-    }
-    return TALLY_OK;
-}
-
 static bool has_preset_rounds(const recipe *r)
 {
     return plan_preset_round(r) > 0 &&
@@ -178,12 +159,12 @@ static tally_status choose_all(settings *plan, const plan_facts *facts)
     return choose_with(plan, facts, !is_adaptive, &r);
 }
 
-static tally_status copy_request(const settings *request, const char *candidate,
-                                 settings *plan)
+static tally_status copy_request(const settings *request,
+                                 const plan_candidate *candidate, settings *plan)
 {
     *plan = (settings){0};
     TALLY_TRY(tally_settings_copy(plan, request, candidate ? is_not_strategy : NULL));
-    return candidate ? set_candidate(plan, candidate) : TALLY_OK;
+    return candidate ? candidate_apply(candidate, plan) : TALLY_OK;
 }
 
 /* --strategy async shards a table, unless the run has to outlive a rank. */
@@ -216,7 +197,7 @@ static void try_row_server(settings *plan, const plan_facts *facts)
 }
 
 static tally_status compute(const settings *request, const plan_facts *facts,
-                            const char *candidate, settings *plan)
+                            const plan_candidate *candidate, settings *plan)
 {
     TALLY_TRY(copy_request(request, candidate, plan));
     if (!facts) return plan_resolve(plan);
@@ -231,7 +212,7 @@ static bool is_not_rate(const char *name)
 }
 
 tally_status plan_compute(const settings *s, const plan_facts *facts,
-                          const char *candidate, settings *plan)
+                          const plan_candidate *candidate, settings *plan)
 {
     const setting *rate = s->isolates_rate ? tally_settings_winner(s, "rate") : NULL;
 
@@ -285,7 +266,8 @@ static tally_status adopt(settings *own, settings *planned)
     return TALLY_OK;
 }
 
-tally_status plan_apply(settings *run, const plan_facts *facts, const char *candidate)
+tally_status plan_apply(settings *run, const plan_facts *facts,
+                        const plan_candidate *candidate)
 {
     settings plan;
     tally_status status = plan_compute(run, facts, candidate, &plan);

@@ -23,7 +23,7 @@
 #define TALLY_PLAN_PLAN_H
 
 #include "plan/facts.h"
-#include "plan/request/settings.h"
+#include "plan/method/candidate.h"
 
 /* The options of which a plan may set the value or a key. */
 #define PLANNED_OPTIONS                                                                \
@@ -36,14 +36,14 @@ tally_status plan_prepare(settings *request, const json_t *start);
 tally_status plan_resolve(settings *request);
 
 /* *plan <- the options of the request on this data and machine.  It depends only on the arguments,
- * and measures nothing.  facts NULL: as plan_resolve.  candidate: flags with their values that take
- * the place of --strategy, such as "--strategy vote --batch-size 64", or NULL.  The caller closes it
- * with tally_settings_close, after a failure too. */
+ * and measures nothing.  facts NULL: as plan_resolve.  candidate: takes the place of --strategy, or is
+ * NULL.  The caller closes the plan with tally_settings_close, after a failure too. */
 tally_status plan_compute(const settings *request, const plan_facts *facts,
-                          const char *candidate, settings *plan);
+                          const plan_candidate *candidate, settings *plan);
 
 /* Gives a run that plan of its own settings.  What tally_settings_record has set stays. */
-tally_status plan_apply(settings *run, const plan_facts *facts, const char *candidate);
+tally_status plan_apply(settings *run, const plan_facts *facts,
+                        const plan_candidate *candidate);
 
 /* Only the rules for a strategy's rounds, for a resolved run without data. */
 tally_status plan_rounds(settings *run, uint64_t steps);

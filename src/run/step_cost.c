@@ -3,11 +3,8 @@
 #include "run/step_cost.h"
 
 #include "base/allocation.h"
-#include "base/declaration.h"
 #include "base/scalar.h"
-#include "run/rows/exchange.h"
 #include "run/setup/batch_norm.h"
-#include "run/setup/buckets.h"
 #include "run/setup/stages.h"
 #include "train/other/pipeline/cost.h"
 
@@ -17,28 +14,6 @@ void run_describe_statistics(const tally_run *run, cost_job *job)
 {
     job->shares_statistics =
         job->sizes.norm_layers > 0 && !run_batch_norm_is_local(run);
-}
-
-tally_status run_step_cost(cost_job job, step_cost *cost)
-{
-    enum { DENSE_UPDATE_PASSES = 4 }; /* the gradient, the weights and two moments */
-
-    const cost_table *t = &job.sizes.table;
-
-    job.sends_rows = run_sends_rows(job.options, t, &job.network);
-    const size_t vector =
-        (job.sizes.weights - (job.sends_rows ? t->rows * t->width : 0)) *
-        sizeof(tally_real);
-    size_t bucket;
-
-    TALLY_TRY(run_bucket_bytes(job.options, &bucket));
-    job.buckets = bucket && vector ? tally_divide_up(vector, bucket) : 1;
-    TALLY_TRY(train_cost(&job, cost));
-    if (t->is_timed_by_rows && !job.sends_rows &&
-        !tally_spec_provides(&tally_trainer_family, job.options->trainer,
-                             "sharded_table"))
-        cost->work += DENSE_UPDATE_PASSES * job.pass;
-    return TALLY_OK;
 }
 
 /* ---- a pipeline ---- */

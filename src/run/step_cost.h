@@ -8,10 +8,6 @@
 /* Notes how a run whose data is open would normalize its batches. */
 void run_describe_statistics(const tally_run *run, cost_job *job);
 
-/* train_cost, with the buckets and the batch normalization that a new run with these options would
- * have on that network.  Local. */
-tally_status run_step_cost(cost_job job, step_cost *cost);
-
 typedef struct pipeline_batches {
     size_t count; /* of micro-batches in a step */
     double rows;  /* of each: samples, or the tokens of packed examples */

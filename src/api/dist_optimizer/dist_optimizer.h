@@ -11,7 +11,7 @@
 #include "tally/run.h"
 
 #include "api/dist_optimizer/coroutine.h"
-#include "run/auto/choice.h"
+#include "plan/cost/choice.h"
 #include "run/config/config.h"
 #include "train/server/server.h"
 

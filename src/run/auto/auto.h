@@ -3,7 +3,7 @@
 #ifndef TALLY_RUN_AUTO_AUTO_H
 #define TALLY_RUN_AUTO_AUTO_H
 
-#include "run/auto/choice.h"
+#include "plan/cost/choice.h"
 #include "run/auto/trial.h"
 
 /* Call it when the data is open and the model is not; `earlier` is how that has ended.  With

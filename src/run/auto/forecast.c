@@ -1,7 +1,7 @@
 /* forecast.c — what a run on several ranks gains over one host.
  *
  *     this run    its first steps, extended to its length, and the evaluations; in a dry run,
- *                 the cost model (prediction.c)
+ *                 the cost model (plan/cost/prediction.c)
  *     one host    the plan of one host with backpropagation, and the workload of the whole
  *                 network; without one, the computation of all ranks one after the other */
 
@@ -14,14 +14,15 @@
 #include "comm/transport/sim/sim.h"
 #include "comm/transport/virtual/pool.h"
 #include "kernels/machine/topology.h"
+#include "plan/cost/search.h"
+#include "plan/exchange/rows.h"
 #include "plan/method/auto_options.h"
 #include "plan/plan.h"
 #include "plan/request/names.h"
-#include "run/auto/search.h"
+#include "run/auto/measurement.h"
 #include "run/auto/trial.h"
 #include "run/config/config.h"
 #include "run/internals.h"
-#include "run/rows/exchange.h"
 #include "run/step_cost.h"
 #include "train/common/observer.h"
 #include "train/trainer.h"
@@ -103,7 +104,7 @@ static bool is_oversubscribed(const tally_run *run)
 static void find_better(run_forecast *f, const tally_run *run, auto_conditions *c,
                         double start)
 {
-    if (run_internals_of(run)->choice.flags[0] || auto_assess_methods(c, run->comm))
+    if (run_internals_of(run)->choice.flags[0] || auto_time_methods(c, run->comm))
         return;
     c->may_drop_hosts = auto_suits_fewer_hosts(c->request);
     const auto_plan best = auto_best_plan(c);
@@ -121,7 +122,7 @@ static void find_better(run_forecast *f, const tally_run *run, auto_conditions *
 static auto_conditions conditions_of(const workload *load, const tally_run *request,
                                      const tally_run *run)
 {
-    auto_conditions c = auto_conditions_of(request, run);
+    auto_conditions c = auto_conditions_of(request->config, run);
 
     c.timings.load = *load;
     c.job.sizes = load->sizes;
@@ -137,7 +138,7 @@ static bool would_update_rows(const run_forecast *f, const tally_run *run,
     const cost_table *t = &f->load.sizes.table;
 
     return t->rows && !t->has_tokens && !f->load.updates_rows &&
-           isfinite(workload_rates(run).memory) && !run_find_row_obstacle(one_host);
+           isfinite(workload_rates(run).memory) && !plan_find_row_obstacle(one_host);
 }
 
 /* start: the seconds that one host needs before its first step.  A pipeline gets no flags, since

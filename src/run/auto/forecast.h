@@ -5,7 +5,7 @@
 #ifndef TALLY_RUN_AUTO_FORECAST_H
 #define TALLY_RUN_AUTO_FORECAST_H
 
-#include "run/auto/choice.h"
+#include "plan/cost/choice.h"
 #include "run/auto/workload.h"
 #include "run/training/hooks.h"
 

@@ -1,4 +1,4 @@
-/* workload.c — what one rank computes in a run, in seconds.
+/* workload.c — measures what one rank computes in a run.
  *
  *     seconds of a gradient = c (FLOPs + 5 bytes + overhead)
  *
@@ -39,21 +39,6 @@ static const double flops_per_byte = 5, overhead_flops = 5e5;
 
 /* A gradient of so much work reaches the speed of a larger one, and so much time is enough. */
 static const double ample_flops = 2e11, ample_seconds = 3;
-
-double workload_step(const workload *w, double batch, double micro_batches)
-{
-    return micro_batches * (w->per_batch + batch * w->per_sample) + w->update;
-}
-
-void workload_scale(workload *w, double factor)
-{
-    w->per_sample *= factor;
-    w->per_batch *= factor;
-    w->update *= factor;
-    w->per_flop *= factor;
-    w->per_evaluated *= factor;
-    w->features *= factor;
-}
 
 static size_t powersgd_rank(void)
 {

@@ -1,38 +1,12 @@
-/* workload.h — what one rank computes in a run, in seconds.  All functions are local. */
+/* workload.h — measures what one rank computes in a run.  All functions are local. */
 
 #ifndef TALLY_RUN_AUTO_WORKLOAD_H
 #define TALLY_RUN_AUTO_WORKLOAD_H
 
 #include "plan/cost/rates.h"
-#include "run/auto/speeds.h"
-#include "train/common/cost.h"
+#include "plan/cost/workload.h"
 
 enum { WORKLOAD_MAX_TIMED = 5 };
-
-/* It has no pointers, so ranks can gather it. */
-typedef struct workload {
-    cost_sizes sizes;
-    double per_sample, per_batch; /* of a gradient; a batch is a micro-batch */
-    double update;                /* of an elementwise optimizer */
-    double per_flop;              /* of a matrix product */
-    double per_evaluated;         /* sample */
-    double features; /* of all samples, if a frozen backbone's are cached */
-    /* The FLOPs and weights of the hidden matrices, for Muon: all of them, and the largest. */
-    double matrix_flops, max_matrix_flops, matrix_weights, max_matrix_weights;
-    double first_matrix_weights; /* of the one that the backward pass completes last */
-    double bytes_per_sample;     /* of memory traffic */
-    double rows, test_rows,
-        epoch_rows;    /* trained; evaluated at the end, and in each epoch */
-    bool updates_rows; /* the update of the table is then part of per_sample */
-    size_t timed;      /* gradients, also where only a real rank would time them */
-    late_steps late;   /* among those */
-} workload;
-
-/* The seconds of a step, without Muon's orthogonalization. */
-double workload_step(const workload *w, double batch, double micro_batches);
-
-/* Scales the times for a rank that needs `factor` times as long. */
-void workload_scale(workload *w, double factor);
 
 /* Sorts the seconds of timed gradients, notes the late ones, and returns their median. */
 double workload_take_times(workload *w, double *seconds, size_t count);

@@ -83,7 +83,7 @@ tally_status run_plan_resolve(tally_run *run)
 }
 
 tally_status run_plan_compute(const tally_run *request, const plan_facts *facts,
-                              const char *candidate, tally_run *plan)
+                              const plan_candidate *candidate, tally_run *plan)
 {
     *plan = (tally_run){.objective = request->objective,
                         .resume = request->resume,

@@ -7,7 +7,7 @@
 #include "tally/run.h"
 
 #include "plan/facts.h"
-#include "plan/request/settings.h"
+#include "plan/method/candidate.h"
 
 /* Creates run->config if it is NULL, and gives it what the program has set in the run's fields. */
 tally_status run_open_settings(tally_run *run);
@@ -23,7 +23,7 @@ tally_status run_show_options(tally_run *run, tally_status status);
 /* plan_resolve, plan_compute and tally_settings_check for runs. */
 tally_status run_plan_resolve(tally_run *run);
 tally_status run_plan_compute(const tally_run *request, const plan_facts *facts,
-                              const char *candidate, tally_run *plan);
+                              const plan_candidate *candidate, tally_run *plan);
 tally_status tally_config_check(const tally_run *run, int ranks);
 
 /* Adds the settings of another run that `wants` approves of (NULL: all), with their origins.  Local. */

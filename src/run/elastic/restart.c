@@ -3,8 +3,8 @@
 #include "run/elastic/restart.h"
 
 #include "base/scalar.h"
+#include "plan/cost/prediction.h"
 #include "plan/plan.h"
-#include "run/auto/prediction.h"
 #include "run/internals.h"
 #include "run/plan/request.h"
 #include "train/trainer.h"
@@ -44,7 +44,7 @@ static double predict_sample(const auto_conditions *c, const resumed_batch *stor
                              auto_plan plan)
 {
     const uint64_t ranks = (uint64_t)auto_network_on(c, plan.hosts).ranks;
-    tally_config o = *c->request->options;
+    tally_config o = *c->request->resolved;
 
     if (!tally_micro_batches_fit(stored, ranks, &o)) return (double)INFINITY;
     auto_predict(c, &o, &plan);

@@ -6,7 +6,7 @@
 #ifndef TALLY_RUN_ELASTIC_RESTART_H
 #define TALLY_RUN_ELASTIC_RESTART_H
 
-#include "run/auto/conditions.h"
+#include "plan/cost/conditions.h"
 
 /* The ranks that should train: at most one for each sample of a step.  c: the measured conditions,
  * in which fewer hosts may be faster; or NULL. */

@@ -24,8 +24,8 @@
 #include "parallel/buckets/plan.h"
 #include "parallel/exchange/exchange.h"
 #include "parallel/partition/shards.h"
+#include "plan/exchange/buckets.h"
 #include "run/config/config.h"
-#include "run/setup/buckets.h"
 #include "train/common/learner/byzantine.h"
 #include "train/common/learner/learner.h"
 #include "train/other/local/mix.h"
@@ -413,7 +413,7 @@ tally_status component_memory_measure(const memory_job *job, const tally_layout 
     memset(bytes, 0, COMPONENT_MEMORY_KINDS * sizeof *bytes);
     if (layout->length == 0) return TALLY_OK;
     TALLY_TRY(tally_mix_owners(job->options.mix, &terms.clients));
-    TALLY_TRY(unless_refused(run_bucket_bytes(&job->options, &bucket_bytes)));
+    TALLY_TRY(unless_refused(plan_bucket_bytes(&job->options, true, &bucket_bytes)));
     TALLY_TRY(tally_plan(layout, bucket_bytes, &buckets, &terms.bucket_count));
     terms.buckets = buckets;
     const size_t holders = job->replicas + (size_t)terms.clients;

@@ -1,16 +1,9 @@
-/* exchange.h — when a synchronous run sends rows of a table, and how many.  Local. */
+/* exchange.h — how many rows of a table a synchronous run sends.  Local. */
 
 #ifndef TALLY_RUN_ROWS_EXCHANGE_H
 #define TALLY_RUN_ROWS_EXCHANGE_H
 
 #include "train/common/cost.h"
-
-/* What needs the dense gradient of a table for sparse input, as a phrase; NULL if nothing does. */
-const char *run_find_row_obstacle(const tally_config *o);
-
-/* The run and every prediction of it ask this.  The run need not be open. */
-bool run_sends_rows(const tally_config *o, const cost_table *t,
-                    const tally_network *net);
 
 /* Has the open exchange send only the used rows of a token embedding, if that gains. */
 tally_status run_send_used_tokens(tally_run *run);

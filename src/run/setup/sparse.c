@@ -3,7 +3,7 @@
 #include "run/setup/sparse.h"
 
 #include "model/sparse/working_set.h"
-#include "run/rows/exchange.h"
+#include "plan/exchange/rows.h"
 #include "run/rows/sharded_table.h"
 #include "train/common/learner/learner.h"
 #include "train/common/observer.h"
@@ -13,7 +13,7 @@
 tally_status run_choose_row_updates(tally_run *run)
 {
     run->learner->updates_rows =
-        tally_net_table(run->f) && !run_find_row_obstacle(run->options);
+        tally_net_table(run->f) && !plan_find_row_obstacle(run->options);
     if (!run->learner->updates_rows) return TALLY_OK;
     return tally_layout_without_table(&run->f->layout, &run->learner->dense);
 }
@@ -38,7 +38,7 @@ void run_warn_of_dense_steps(const tally_run *run)
                              (has_table ? (double)run->sampler.batch : 1));
 
     if (features < fmax(MIN_RATIO * used, MIN_FEATURES)) return;
-    const char *obstacle = run_find_row_obstacle(run->options);
+    const char *obstacle = plan_find_row_obstacle(run->options);
 
     if (!obstacle)
         obstacle = has_table ? "frozen tensors or loss scaling" : "a dense first layer";

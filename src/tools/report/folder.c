@@ -8,7 +8,7 @@
 #include "base/text.h"
 #include "data/json.h"
 #include "model/weights/weight_files.h"
-#include "run/auto/choice.h"
+#include "plan/cost/choice.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/description.h"
 

@@ -49,7 +49,7 @@ typedef struct cost_job {
     size_t samples;
     double flops;     /* per second */
     tally_span steps; /* over which a growing network's cost is the mean; empty: all */
-    /* Set by run/step_cost.h. */
+    /* Set by run_describe_statistics and plan_step_cost. */
     size_t buckets;
     bool shares_statistics;
     bool sends_rows; /* of the table; the buckets then hold the other tensors */

@@ -9,9 +9,9 @@
 #include "comm/nodes.h"
 #include "parallel/buckets/plan.h"
 #include "parallel/exchange/exchange.h"
+#include "plan/exchange/buckets.h"
 #include "plan/plan.h"
 #include "run/config/config.h"
-#include "run/setup/buckets.h"
 #include "support/expect.h"
 
 #include <math.h>
@@ -32,7 +32,7 @@ static tally_status allocate(const tally_config *o, tally_comm *c,
     TALLY_SCOPED tally_span *buckets = NULL;
     size_t size, count;
 
-    TALLY_TRY(run_bucket_bytes(o, &size));
+    TALLY_TRY(plan_bucket_bytes(o, true, &size));
     TALLY_TRY(tally_plan(layout, size, &buckets, &count));
     const uint64_t before = tally_allocated_bytes();
 

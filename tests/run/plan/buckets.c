@@ -4,6 +4,7 @@
 #include "parallel/exchange/cost.h"
 #include "plan/plan.h"
 #include "run/config/config.h"
+#include "run/plan/flags.h"
 #include "run/plan/request.h"
 
 #include <criterion/criterion.h>
@@ -36,7 +37,7 @@ static size_t bucket_kib(const char *method, size_t weights, int ranks, int host
 
     must(tally_run_set(&run, "data", "digits"));
     must(request_prepare(&run));
-    must(run_plan_compute(&run, &facts, method, &plan));
+    must(plan_with_flags(&run, &facts, method, &plan));
     const size_t kib = plan.options->bucket;
 
     tally_config_close(&plan);

@@ -5,6 +5,7 @@
 #include "plan/plan.h"
 #include "plan/recipe/recipe.h"
 #include "run/config/config.h"
+#include "run/plan/flags.h"
 #include "run/plan/request.h"
 #include "support/golden.h"
 
@@ -93,7 +94,7 @@ static outcome plan_of(const request *r)
                            j->is_published ? golden_path(j->model) : j->model));
     if (r->size[STEPS] > 0) must(tally_run_set(&run, "steps", steps));
     must(request_prepare(&run));
-    must(run_plan_compute(&run, &facts, r->method, &plan));
+    must(plan_with_flags(&run, &facts, r->method, &plan));
     const tally_config *o = plan.options;
     const double batch =
         (double)(o->batch * o->accumulate) * recipe_of(plan.config, &facts).workers;

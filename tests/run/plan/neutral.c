@@ -10,6 +10,7 @@
 #include "plan/plan.h"
 #include "plan/request/names.h"
 #include "run/config/config.h"
+#include "run/plan/flags.h"
 #include "run/plan/request.h"
 
 #include <criterion/criterion.h>
@@ -49,7 +50,7 @@ static bool make_plan(const job *j, const char *method, const char *option,
     must(tally_run_set(&request, "model", j->model));
     if (option) must(tally_run_set(&request, option, value));
     if (request_prepare(&request)) tally_error_clear(); /* it may need the method */
-    const bool is_valid = !run_plan_compute(&request, &j->facts, method, plan) &&
+    const bool is_valid = !plan_with_flags(&request, &j->facts, method, plan) &&
                           !tally_conflict_find(&((settings *)plan->config)->selection,
                                                &(tally_conflict){0});
 

@@ -5,7 +5,7 @@
 #include "base/text.h"
 #include "plan/method/auto_options.h"
 #include "plan/request/settings.h"
-#include "run/config/config.h"
+#include "run/auto/measurement.h"
 #include "tools/bench/predict/predict.h"
 #include "tools/bench/predict/search.h"
 #include "train/trainer.h"
@@ -18,23 +18,23 @@ static auto_conditions conditions_on(const bench_predictor *b, int ranks)
                             bench_network_of(&b->cluster, ranks));
 }
 
-static bool leaves_method_open(const tally_run *request)
+static bool leaves_method_open(const settings *request)
 {
     char fixed[AUTO_FLAGS_MAX];
 
-    return !tally_config_says(request, "strategy") &&
-           !auto_fixed_flags(request->config, fixed, sizeof fixed);
+    return !tally_settings_given(request, "strategy") &&
+           !auto_fixed_flags(request, fixed, sizeof fixed);
 }
 
 static tally_status note_time(bench_predictor *b, int ranks)
 {
-    __attribute__((cleanup(tally_config_close))) tally_run planned = {0};
+    SCOPED_SETTINGS planned = {0};
     const auto_conditions c = conditions_on(b, ranks);
 
     TALLY_TRY(auto_options_on(&c, auto_count_hosts(&c), NULL, &planned));
-    if (!tally_trainer_spec_has(planned.options->trainer, TALLY_STEPS_BY_RULE))
+    if (!tally_trainer_spec_has(planned.resolved->trainer, TALLY_STEPS_BY_RULE))
         return TALLY_OK;
-    const auto_plan plan = auto_predict_given(c, planned.options, b->plan.clock);
+    const auto_plan plan = auto_predict_given(c, planned.resolved, b->plan.clock);
 
     if (isfinite(plan.seconds))
         json_array_append_new(
@@ -42,8 +42,8 @@ static tally_status note_time(bench_predictor *b, int ranks)
             json_sprintf(
                 "%d rank%s: with the given options, %s%.0f steps should end in %s s",
                 ranks, tally_text_plural((uint64_t)ranks),
-                run_settings(&planned)->has_epoch_limit ? "the limit of " : "",
-                plan.steps, TALLY_DIGITS(plan.seconds, 3)));
+                planned.has_epoch_limit ? "the limit of " : "", plan.steps,
+                TALLY_DIGITS(plan.seconds, 3)));
     return TALLY_OK;
 }
 

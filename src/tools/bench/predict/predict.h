@@ -4,7 +4,7 @@
 #define TALLY_TOOLS_BENCH_PREDICT_PREDICT_H
 
 #include "comm/transport/sim/sim.h"
-#include "run/auto/conditions.h"
+#include "plan/cost/conditions.h"
 #include "tools/bench/predict/goodput.h"
 #include "tools/bench/predict/plan.h"
 #include "tools/bench/strategies/job.h"

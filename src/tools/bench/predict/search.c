@@ -3,6 +3,7 @@
 #include "tools/bench/predict/search.h"
 
 #include "plan/method/auto_options.h"
+#include "run/auto/measurement.h"
 #include "run/config/config.h"
 
 #include <math.h>
@@ -10,12 +11,12 @@
 auto_conditions bench_conditions(const bench_plan *p, const tally_run *request,
                                  tally_network network)
 {
-    auto_conditions c = {.request = request,
+    auto_conditions c = {.request = request->config,
                          .facts = p->facts,
                          .job = p->job,
                          .base =
                              auto_is_async(request->config) ? AUTO_SERVER : AUTO_EXACT,
-                         .may_drop_hosts = auto_suits_fewer_hosts(request),
+                         .may_drop_hosts = auto_suits_fewer_hosts(request->config),
                          .rates = bench_assumed_rates(p),
                          .timings.load = p->work};
     const double batches = fmax((double)p->run.options->accumulate, 1);
@@ -33,15 +34,15 @@ auto_conditions bench_conditions(const bench_plan *p, const tally_run *request,
 
 bool bench_searches(const auto_conditions *c)
 {
-    __attribute__((cleanup(tally_config_close))) tally_run planned = {0};
+    SCOPED_SETTINGS planned = {0};
     char fixed[AUTO_FLAGS_MAX];
 
-    if (auto_is_async(c->request->config))
-        return c->job.network.ranks > 1 && !c->request->options->reproducible &&
+    if (auto_is_async(c->request))
+        return c->job.network.ranks > 1 && !c->request->resolved->reproducible &&
                !auto_options_on(c, auto_count_hosts(c), NULL, &planned) &&
-               auto_knows_server(planned.config);
-    return auto_is_requested(c->request->config) &&
-           !auto_fixed_flags(c->request->config, fixed, sizeof fixed);
+               auto_knows_server(&planned);
+    return auto_is_requested(c->request) &&
+           !auto_fixed_flags(c->request, fixed, sizeof fixed);
 }
 
 /* With new timings for each number of hosts, their noise would change the choice from row to row. */
@@ -60,7 +61,7 @@ static void keep_first_timings(auto_timings *t, auto_timings *first)
 
 tally_status bench_search(auto_conditions *c, const bench_plan *p, auto_choice *choice)
 {
-    TALLY_TRY(auto_assess_methods(c, p->clock));
+    TALLY_TRY(auto_time_methods(c, p->clock));
     if (p->first_timings) keep_first_timings(&c->timings, p->first_timings);
     const auto_plan plan = auto_best_plan(c);
 
@@ -71,15 +72,15 @@ tally_status bench_search(auto_conditions *c, const bench_plan *p, auto_choice *
 }
 
 tally_status bench_plan_run(auto_conditions *c, const bench_plan *p,
-                            auto_choice *choice, tally_run *plan)
+                            auto_choice *choice, settings *plan)
 {
     *choice = (auto_choice){0};
-    *plan = (tally_run){0};
+    *plan = (settings){0};
     if (bench_searches(c)) TALLY_TRY(bench_search(c, p, choice));
     if (choice->flags[0] && !auto_keeps_server_defaults(c, choice))
         return auto_options_on(c,
                                c->job.network.nodes > 1 ? choice->hosts : choice->ranks,
-                               choice->flags, plan);
+                               &choice->options, plan);
     *choice = (auto_choice){0};
     return auto_options_on(c, auto_count_hosts(c), NULL, plan);
 }

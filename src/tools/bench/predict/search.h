@@ -3,7 +3,7 @@
 #ifndef TALLY_TOOLS_BENCH_PREDICT_SEARCH_H
 #define TALLY_TOOLS_BENCH_PREDICT_SEARCH_H
 
-#include "run/auto/search.h"
+#include "plan/cost/search.h"
 #include "tools/bench/predict/step.h"
 
 auto_conditions bench_conditions(const bench_plan *p, const tally_run *request,
@@ -18,6 +18,6 @@ tally_status bench_search(auto_conditions *c, const bench_plan *p, auto_choice *
 
 /* *plan <- the options with which tally train would run; the caller closes them, after a failure too. */
 tally_status bench_plan_run(auto_conditions *c, const bench_plan *p,
-                            auto_choice *choice, tally_run *plan);
+                            auto_choice *choice, settings *plan);
 
 #endif

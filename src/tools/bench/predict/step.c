@@ -18,9 +18,9 @@
 
 #include "base/declaration.h"
 #include "comm/transport/sim/links.h"
+#include "plan/cost/prediction.h"
 #include "plan/method/validation.h"
 #include "plan/plan.h"
-#include "run/auto/prediction.h"
 #include "run/auto/timing.h"
 #include "run/config/config.h"
 #include "run/step_cost.h"
@@ -92,7 +92,7 @@ static tally_status synchronous_cost_of(const bench_plan *p, cost_job job,
                                         step_cost *cost)
 {
     job.compute /= 1 + p->orthogonalization;
-    TALLY_TRY(run_step_cost(job, cost));
+    TALLY_TRY(plan_step_cost(job, cost));
     cost->work +=
         auto_orthogonalization_seconds(&p->work, p->work.per_flop, &job, false);
     return TALLY_OK;
@@ -113,10 +113,10 @@ static tally_status cost_of(const bench_plan *p, const bench_cluster *c, int ran
     if (p->clock && ranks > 1 && tally_config_is_default("mix", job.options->mix) &&
         tally_spec_provides(&tally_trainer_family, job.options->trainer, "synchronous"))
         return synchronous_cost_of(p, job, cost);
-    TALLY_TRY(run_step_cost(job, cost));
+    TALLY_TRY(plan_step_cost(job, cost));
     if (!p->strong || cost->workers == ranks || cost->workers == 0) return TALLY_OK;
     job.compute = bench_compute_seconds(p, cost->workers);
-    return run_step_cost(job, cost);
+    return plan_step_cost(job, cost);
 }
 
 static bool has_replicas(const bench_step *s, const tally_config *o)
@@ -216,16 +216,9 @@ tally_status bench_plan_fix_batch(bench_plan *p, const bench_cluster *c, int ran
     return status;
 }
 
-static bool chooses_batch(const auto_choice *choice)
-{
-    return strstr(choice->flags, "--batch-size") ||
-           strstr(choice->flags, "--accumulate");
-}
-
 /* A step of the run that tally train makes of the request m->run. */
 static tally_status predict_run(const bench_plan *p, const bench_cluster *c, int ranks,
-                                const bench_method *m, tally_run *planned,
-                                bench_step *s)
+                                const bench_method *m, settings *planned, bench_step *s)
 {
     bench_method row = *m;
     bench_plan plan = *p;
@@ -240,12 +233,12 @@ static tally_status predict_run(const bench_plan *p, const bench_cluster *c, int
     }
     if (p->clock && !(row.work > 0))
         TALLY_TRY(timing_of_compression(p->clock, bench_assumed_rates(p),
-                                        planned->options, p->job.sizes.weights,
+                                        planned->resolved, p->job.sizes.weights,
                                         &row.work, &row.serve));
     row.is_strategy = true;
-    if (chooses_batch(&choice)) plan.is_compute_given = false;
+    if (choice.sets_batch) plan.is_compute_given = false;
     TALLY_TRY(predict_planned(&plan, c, ranks - choice.idle_ranks, &row,
-                              planned->options, s));
+                              planned->resolved, s));
     s->choice = choice;
     return TALLY_OK;
 }
@@ -253,7 +246,8 @@ static tally_status predict_run(const bench_plan *p, const bench_cluster *c, int
 static tally_status predict_strategy(const bench_plan *p, const bench_cluster *c,
                                      int ranks, bench_method row, bench_step *s)
 {
-    __attribute__((cleanup(tally_config_close))) tally_run request = {0}, planned = {0};
+    __attribute__((cleanup(tally_config_close))) tally_run request = {0};
+    SCOPED_SETTINGS planned = {0};
 
     TALLY_TRY(bench_method_request(&p->methods, &row, &request));
     TALLY_TRY(run_plan_resolve(&request));
@@ -289,7 +283,7 @@ static bench_method method_of_request(const bench_methods *all, const char *name
 }
 
 tally_status bench_step_of_strategy(const bench_plan *p, const bench_cluster *c,
-                                    int ranks, const char *name, tally_run *planned,
+                                    int ranks, const char *name, settings *planned,
                                     bench_step *s)
 {
     __attribute__((cleanup(tally_config_close))) tally_run request = {0};
@@ -350,7 +344,7 @@ static bool is_compared(const strategies_job *j, const char *name)
 static tally_status predict_row(const bench_plan *p, const bench_cluster *c, int ranks,
                                 const bench_method *m, bench_step *s)
 {
-    __attribute__((cleanup(tally_config_close))) tally_run planned = {0};
+    SCOPED_SETTINGS planned = {0};
     plan_facts facts;
 
     if (is_compared(p->strategies, m->name) &&

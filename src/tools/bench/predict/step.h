@@ -4,7 +4,7 @@
 #define TALLY_CLI_BENCH_STEP_H
 
 #include "comm/transport/sim/sim.h"
-#include "run/auto/choice.h"
+#include "plan/cost/choice.h"
 #include "run/auto/workload.h"
 #include "tools/bench/bench.h"
 #include "tools/bench/predict/methods.h"
@@ -87,7 +87,7 @@ tally_status bench_plan_fix_batch(bench_plan *p, const bench_cluster *c, int ran
 /* A step of a strategy of p->strategies.  *planned <- the options of its run, which the caller closes,
  * after a failure too. */
 tally_status bench_step_of_strategy(const bench_plan *p, const bench_cluster *c,
-                                    int ranks, const char *name, tally_run *planned,
+                                    int ranks, const char *name, settings *planned,
                                     bench_step *s);
 
 /* The row borrows from s, and has neither options nor layers. */

@@ -11,14 +11,14 @@
 static tally_status add_row(bench_predictor *b, const char *name, int ranks,
                             strategies_table *t)
 {
-    __attribute__((cleanup(tally_config_close))) tally_run planned = {0};
+    SCOPED_SETTINGS planned = {0};
     bench_step s;
 
     TALLY_TRY(bench_step_of_strategy(&b->plan, &b->cluster, ranks, name, &planned, &s));
     strategies_row row = bench_row_of(&s, &b->cluster, ranks);
 
     row.layers = method_count_layers(&b->plan.run.net);
-    row.options = planned.options;
+    row.options = planned.resolved;
     row.speedup = bench_rank_row(b, &s, ranks);
     strategies_add(t, &row);
     return TALLY_OK;

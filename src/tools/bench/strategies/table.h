@@ -4,7 +4,7 @@
 #define TALLY_TOOLS_BENCH_STRATEGIES_TABLE_H
 
 #include "comm/network.h"
-#include "run/auto/choice.h"
+#include "plan/cost/choice.h"
 #include "tools/bench/strategies/job.h"
 
 typedef struct strategies_row {

@@ -3,21 +3,19 @@
  *     for hosts = all, the powers of 2 below, 1; the fastest ones (speeds.h)
  *         for each method that suits the request
  *             for the default batch size, and its multiples and fractions while they gain
- *                 ask run/plan for the steps, and predict the time (with the best rounds and servers)
+ *                 ask the planner for the steps, and predict the time (with the best rounds and servers)
  *
  * --strategy async is the same search among the methods with servers, on at least two hosts.
  * Predictions are rough, so a plan must win by a margin for each risk that it adds. */
 
-#include "run/auto/search.h"
+#include "plan/cost/search.h"
 
-#include "base/text.h"
 #include "comm/subset.h"
 #include "comm/transport/sim/faults.h"
 #include "plan/method/auto_options.h"
 #include "plan/method/micro_batches.h"
 #include "plan/method/validation.h"
 #include "plan/recipe/recipe.h"
-#include "run/config/config.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -31,42 +29,31 @@ static const double timing_margin = 1.1;  /* a result that depends on timings */
  * length cannot take them, so it accepts few, unless it has to use all hosts. */
 static const double max_factor = 2, max_untaken_factor = 1.2;
 
+/* On one host, or under the modeled clock, --strategy async leaves a shorter run as it is. */
+static const double min_seconds = 0.15;
+
 enum { MAX_SPEC = 512 };
 
-static void add_count(char *flags, size_t *used, const char *name, uint64_t n)
+plan_candidate auto_candidate_of(const auto_conditions *c, const auto_plan *plan)
 {
-    if (n) tally_text_append(flags, AUTO_FLAGS_MAX, used, " --%s %" PRIu64, name, n);
-}
+    plan_candidate options = auto_candidate(c, plan->method);
 
-void auto_write_flags(const auto_conditions *c, const auto_plan *plan,
-                      char flags[AUTO_FLAGS_MAX])
-{
-    const bool is_server = auto_has_servers(plan->method);
-    size_t used = auto_method_flags(c, plan->method, flags);
-
-    add_count(flags, &used, is_server ? "consistency.every" : "mix.every",
-              plan->rounds.every);
-    if (plan->rounds.every && !is_server)
-        tally_text_append(flags, AUTO_FLAGS_MAX, &used, " --mix.overlap %" PRIu64,
-                          plan->rounds.overlap);
-    if (plan->servers > 0)
-        add_count(flags, &used, "trainer.servers", (uint64_t)plan->servers);
-    add_count(flags, &used, "batch-size", plan->batch);
-    add_count(flags, &used, "accumulate", plan->accumulate);
-    add_count(flags, &used, "epochs", plan->epochs);
-    if (plan->extends) add_count(flags, &used, "steps", (uint64_t)plan->steps);
-    if (plan->servers == AUTO_ALL_SERVE) /* a silent rank would end the run */
-        tally_text_append(flags, AUTO_FLAGS_MAX, &used,
-                          " --trainer.servers all --stall-timeout 60");
-    if (plan->balances)
-        tally_text_append(flags, AUTO_FLAGS_MAX, &used, " --balance true");
+    options.every = plan->rounds.every;
+    options.overlap = plan->rounds.overlap;
+    options.servers = plan->servers;
+    options.batch = plan->batch;
+    options.accumulate = plan->accumulate;
+    options.epochs = plan->epochs;
+    options.steps = plan->extends ? (uint64_t)plan->steps : 0;
+    options.balances = plan->balances;
+    return options;
 }
 
 static double score(const auto_plan *p)
 {
     return p->cost * (p->batch ? change_margin : 1) *
            (p->method != AUTO_EXACT ? change_margin : 1) *
-           (p->servers == AUTO_ALL_SERVE ? change_margin : 1) *
+           (p->servers == CANDIDATE_ALL_SERVE ? change_margin : 1) *
            (p->hosts > 1 ? hosts_margin : 1) *
            (p->balances || p->method >= AUTO_ROW_SERVER ? timing_margin : 1);
 }
@@ -125,7 +112,7 @@ static bool keep_samples(const auto_conditions *c, tally_config *o, auto_plan *p
     const uint64_t ranks = (uint64_t)auto_network_on(c, plan->hosts).ranks;
     const uint64_t workers = tally_count_workers(o->trainer, o->consistency, ranks);
     const double share = c->step_samples / (double)workers;
-    const bool is_open = auto_batch_is_open(c->request->config);
+    const bool is_open = auto_batch_is_open(c->request);
 
     if (o->global_batch && plan->servers > 0) {
         o->batch = o->global_batch / workers;
@@ -133,7 +120,7 @@ static bool keep_samples(const auto_conditions *c, tally_config *o, auto_plan *p
         return o->global_batch % workers == 0;
     }
     if (!o->accumulate || (double)(o->batch * o->accumulate) >= share) return true;
-    if (tally_config_says(c->request, "accumulate")) return false;
+    if (tally_settings_given(c->request, "accumulate")) return false;
     if (is_open && plan->servers > 0 && !c->facts->max_micro_batch)
         o->batch = (uint64_t)ceil(share);
     plan->batch = is_open ? o->batch : 0;
@@ -160,7 +147,7 @@ static auto_plan predict(const auto_conditions *c, tally_config o, auto_plan pla
         plan.global_batch > c->max_batch)
         plan.cost = (double)INFINITY;
     /* A given length would change the default batch size. */
-    if ((plan.extends || plan.epochs) && auto_batch_is_open(c->request->config)) {
+    if ((plan.extends || plan.epochs) && auto_batch_is_open(c->request)) {
         plan.batch = o.batch;
         if (o.pipeline > 1 ||
             (c->facts && c->facts->max_micro_batch && o.accumulate > 1))
@@ -200,7 +187,7 @@ static auto_plan with_best_servers(const auto_conditions *c, tally_config o,
     auto_plan best = plan;
 
     o.trainer = trainer;
-    plan.servers = AUTO_ALL_SERVE;
+    plan.servers = CANDIDATE_ALL_SERVE;
     if (c->may_colocate && !c->speeds.differ && ranks <= max)
         auto_keep_better(&best, with_best_rounds(c, o, plan));
     for (plan.servers = 2; c->may_dedicate && plan.servers <= ranks / 2;
@@ -215,20 +202,19 @@ static auto_plan with_best_servers(const auto_conditions *c, tally_config o,
 static auto_plan plan_and_predict(const auto_conditions *c, auto_plan plan,
                                   auto_plan *sharded)
 {
-    char flags[AUTO_FLAGS_MAX];
-    tally_run run;
+    SCOPED_SETTINGS planned = {0};
 
     plan.cost = plan.seconds = (double)INFINITY;
     if (auto_methods[plan.method].is_local) plan.rounds.every = 8;
-    auto_write_flags(c, &plan, flags);
-    if (!auto_options_on(c, plan.hosts, flags, &run) &&
-        !(plan.servers && tally_conflict_find(&((settings *)run.config)->selection,
-                                              &(tally_conflict){0}))) {
-        plan.has_epoch_limit = ((const settings *)run.config)->has_epoch_limit;
-        if (sharded) *sharded = with_best_servers(c, *run.options, plan);
-        plan = with_best_rounds(c, *run.options, plan);
+    const plan_candidate options = auto_candidate_of(c, &plan);
+
+    if (!auto_options_on(c, plan.hosts, &options, &planned) &&
+        !(plan.servers &&
+          tally_conflict_find(&planned.selection, &(tally_conflict){0}))) {
+        plan.has_epoch_limit = planned.has_epoch_limit;
+        if (sharded) *sharded = with_best_servers(c, *planned.resolved, plan);
+        plan = with_best_rounds(c, *planned.resolved, plan);
     }
-    tally_config_close(&run);
     tally_error_clear();
     return plan;
 }
@@ -255,7 +241,7 @@ double auto_one_host_seconds(const auto_conditions *c, double samples)
 {
     const auto_plan one = auto_default_plan(c, 1);
 
-    if (!c->request->options->steps || isinf(one.seconds)) return one.seconds;
+    if (!c->request->resolved->steps || isinf(one.seconds)) return one.seconds;
     return one.seconds + (samples / one.global_batch - one.steps) * one.step_seconds;
 }
 
@@ -298,7 +284,8 @@ static auto_plan with_best_batch(const auto_conditions *c, auto_plan candidate)
     if (auto_methods[candidate.method].is_local) return best;
     try_batches(c, candidate, first, 2, &best);
     /* With Muon a transformer takes so few epochs that twice the batch often costs a whole one more. */
-    if (auto_methods[candidate.method].sets_muon && c->facts->model.is_transformer)
+    if (auto_methods[candidate.method].options.optimizer &&
+        c->facts->model.is_transformer)
         try_batches(c, candidate, first, 1.25, &best);
     if (!(best.cost < first.cost) && first.step_seconds < 3 * first.compute)
         try_batches(c, candidate, first, 0.5, &best);
@@ -321,7 +308,8 @@ static bool may_win(const auto_conditions *c, auto_plan candidate,
         (candidate.balances && candidate.method >= AUTO_ROW_SERVER))
         return false;
     candidate.cost = c->samples * c->timings.load.per_sample / net.ranks *
-                     auto_relative_time(c, &candidate) / (m->sets_muon ? 4 : 1) *
+                     auto_relative_time(c, &candidate) /
+                     (m->options.optimizer ? 4 : 1) *
                      auto_step_factor(m, net.ranks, shortest, (double)INFINITY);
     return score(&candidate) < score(best);
 }
@@ -381,7 +369,7 @@ auto_plan auto_best_plan(const auto_conditions *given)
     auto_plan best = auto_default_plan(given, hosts);
     auto_conditions copy = *given, *c = &copy;
 
-    if (c->request->options->steps && !c->request->options->global_batch)
+    if (c->request->resolved->steps && !c->request->resolved->global_batch)
         c->step_samples = best.global_batch;
     if (c->base == AUTO_SERVER && has_fast_link(c, &best)) exclude_local_steps(c);
     if (first_method(c) != c->base) best.cost = (double)INFINITY;
@@ -393,4 +381,15 @@ auto_plan auto_best_plan(const auto_conditions *given)
            includes_faulty_rank(c, next_fewer(hosts)))
         try_methods(c, (auto_plan){.hosts = hosts = next_fewer(hosts)}, &best);
     return best;
+}
+
+bool auto_keeps_server_defaults(const auto_conditions *c, const auto_choice *choice)
+{
+    const bool is_timed =
+        c->timings.pass > 0 && !c->job.is_modeled && c->job.network.nodes > 1;
+
+    if (c->base != AUTO_SERVER || c->max_clients > 0) return false;
+    return (candidate_has_only_strategy(&choice->options) && !choice->idle_ranks) ||
+           (!is_timed &&
+            auto_default_plan(c, auto_count_hosts(c)).seconds < min_seconds);
 }

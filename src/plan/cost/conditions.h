@@ -1,13 +1,13 @@
 /* conditions.h — all that --strategy auto knows about a job, on hosts that need not exist.  Local. */
 
-#ifndef TALLY_RUN_AUTO_CONDITIONS_H
-#define TALLY_RUN_AUTO_CONDITIONS_H
+#ifndef TALLY_PLAN_COST_CONDITIONS_H
+#define TALLY_PLAN_COST_CONDITIONS_H
 
+#include "plan/cost/choice.h"
+#include "plan/cost/methods.h"
+#include "plan/cost/rates.h"
+#include "plan/cost/workload.h"
 #include "plan/facts.h"
-#include "run/auto/choice.h"
-#include "run/auto/methods.h"
-#include "run/auto/speeds.h"
-#include "run/auto/workload.h"
 
 /* The measured times, in seconds on one rank.  It has no pointers, so ranks can gather it. */
 typedef struct auto_timings {
@@ -21,7 +21,7 @@ typedef struct auto_timings {
 
 /* All pointers are borrowed. */
 typedef struct auto_conditions {
-    const tally_run *request;
+    const settings *request;
     const plan_facts *facts; /* NULL for a program, which gives its steps */
     double steps;
     cost_job job;           /* only the network of all replicas, and the statistics */
@@ -47,11 +47,8 @@ static inline bool auto_is_own_method(const auto_conditions *c, size_t method)
     return !c->parts || (int)method % c->parts == c->part;
 }
 
-/* Without timings, for the ranks of a run whose trainer and data are open. */
-auto_conditions auto_conditions_of(const tally_run *request, const tally_run *run);
-
 /* Whether fewer ranks can train on the same samples with these options. */
-bool auto_suits_fewer_hosts(const tally_run *request);
+bool auto_suits_fewer_hosts(const settings *request);
 
 /* Whether a result may depend on the order in which ranks finish, as with --balance or a server. */
 bool auto_may_follow_timings(const auto_conditions *c);
@@ -66,19 +63,20 @@ const char *auto_host_word(int nodes);
 /* The network of the job's first hosts. */
 tally_network auto_network_on(const auto_conditions *c, int hosts);
 
-/* Writes the flags that select a method for the request.  Returns their length. */
-size_t auto_method_flags(const auto_conditions *c, size_t method,
-                         char flags[AUTO_FLAGS_MAX]);
+/* The options that select a method for the request. */
+plan_candidate auto_candidate(const auto_conditions *c, size_t method);
 
-/* *plan <- the options with these flags (may be NULL) on those hosts; see plan_compute. */
-tally_status auto_options_on(const auto_conditions *c, int hosts, const char *flags,
-                             tally_run *plan);
+/* plan_compute on those hosts. */
+tally_status auto_options_on(const auto_conditions *c, int hosts,
+                             const plan_candidate *candidate, settings *plan);
 
-/* Sets the timings that no method changes, once the conditions have their load. */
-tally_status auto_time_passes(auto_conditions *c, const tally_comm *clock);
+/* Sets the timings of a method with these options, as on a rank of `clock`. */
+typedef tally_status auto_timer(auto_conditions *c, const tally_config *o,
+                                size_t method, const tally_comm *clock);
 
 /* Completes conditions that have their load: finds the batch sizes and methods that suit the request,
- * and times those as on a rank of `clock`.  NULL: they take no time. */
-tally_status auto_assess_methods(auto_conditions *c, const tally_comm *clock);
+ * and has those timed.  Without a clock they take no time. */
+tally_status auto_assess_methods(auto_conditions *c, auto_timer *timer,
+                                 const tally_comm *clock);
 
 #endif

@@ -1,16 +1,20 @@
 /* choice.h — what --strategy auto has chosen, as a run keeps it. */
 
-#ifndef TALLY_RUN_AUTO_CHOICE_H
-#define TALLY_RUN_AUTO_CHOICE_H
+#ifndef TALLY_PLAN_COST_CHOICE_H
+#define TALLY_PLAN_COST_CHOICE_H
+
+#include "plan/method/candidate.h"
 
 #include <jansson.h>
-#include <stdbool.h>
 
-enum { AUTO_FLAGS_MAX = 256, AUTO_REASON_MAX = 512 };
+enum { AUTO_FLAGS_MAX = CANDIDATE_FLAGS_MAX, AUTO_REASON_MAX = 512 };
 
 /* Zeroed in a run without that strategy. */
 typedef struct auto_choice {
-    char flags[AUTO_FLAGS_MAX]; /* that give the same run in place of --strategy auto */
+    plan_candidate
+        options; /* zeroed in a resumed run, which has them among its stored ones */
+    char flags[AUTO_FLAGS_MAX]; /* the same in print; empty if nothing was chosen */
+    bool is_async, sets_batch;
     char reason[AUTO_REASON_MAX];
     double seconds;   /* that measuring took; 0: nothing was measured */
     int ranks, hosts; /* that train; 0: all */
@@ -20,6 +24,8 @@ typedef struct auto_choice {
     double
         gain_of_one_rank; /* per host, if that is worth suggesting; it is not stored */
 } auto_choice;
+
+void auto_choice_set(auto_choice *choice, plan_candidate options, bool is_async);
 
 /* An object of these fields, or null if nothing was chosen; owned by the caller. */
 json_t *auto_choice_json(const auto_choice *choice);

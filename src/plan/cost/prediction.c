@@ -2,25 +2,24 @@
  *
  *     time = planned steps x the method's factor x seconds of a step + evaluation
  *
- * The steps are those of run/plan, the factor that of methods.c, and the seconds of train/common/cost.h. */
+ * The steps are those of plan/recipe, the factor that of methods.c, and the seconds of train/common/cost.h. */
 
-#include "run/auto/prediction.h"
+#include "plan/cost/prediction.h"
 
 #include "base/declaration.h"
+#include "base/scalar.h"
 #include "base/spec/pairs.h"
 #include "comm/subset.h"
 #include "parallel/buckets/owner_exchange.h"
 #include "parallel/exchange/levels.h"
+#include "plan/exchange/buckets.h"
+#include "plan/exchange/rows.h"
 #include "plan/method/micro_batches.h"
-#include "run/auto/timing.h"
-#include "run/config/config.h"
-#include "run/step_cost.h"
 #include "train/common/learner/work_distribution.h"
 #include "train/trainer.h"
 
 #include <math.h>
 #include <stdlib.h>
-#include <string.h>
 
 /* Latencies that a run waits for outside its steps: at its start and end, and in an evaluation. */
 enum { START_HOPS = 20, END_HOPS = 25, EVALUATION_HOPS = 4 };
@@ -153,18 +152,40 @@ double auto_orthogonalization_seconds(const workload *w, double flop,
                : orthogonalization_seconds(w, flop, job);
 }
 
+tally_status plan_step_cost(cost_job job, step_cost *cost)
+{
+    enum { DENSE_UPDATE_PASSES = 4 }; /* the gradient, the weights and two moments */
+
+    const cost_table *t = &job.sizes.table;
+
+    job.sends_rows = plan_sends_rows(job.options, t, &job.network);
+    const size_t vector =
+        (job.sizes.weights - (job.sends_rows ? t->rows * t->width : 0)) *
+        sizeof(tally_real);
+    size_t bucket;
+
+    TALLY_TRY(plan_bucket_bytes(job.options, true, &bucket));
+    job.buckets = bucket && vector ? tally_divide_up(vector, bucket) : 1;
+    TALLY_TRY(train_cost(&job, cost));
+    if (t->is_timed_by_rows && !job.sends_rows &&
+        !tally_spec_provides(&tally_trainer_family, job.options->trainer,
+                             "sharded_table"))
+        cost->work += DENSE_UPDATE_PASSES * job.pass;
+    return TALLY_OK;
+}
+
 /* Infinite for options without a cost. */
 static double step_seconds(cost_job job)
 {
     step_cost cost;
 
     if (job.network.ranks == 1) return job.compute;
-    if (!run_step_cost(job, &cost)) return step_cost_seconds(&cost);
+    if (!plan_step_cost(job, &cost)) return step_cost_seconds(&cost);
     tally_error_clear();
     return (double)INFINITY;
 }
 
-static cost_job job_of(const auto_conditions *c, const tally_config *o, size_t method,
+cost_job auto_cost_job(const auto_conditions *c, const tally_config *o, size_t method,
                        tally_network network)
 {
     cost_job job = c->job;
@@ -192,7 +213,7 @@ void auto_predict(const auto_conditions *c, const tally_config *o, auto_plan *pl
     const double per_epoch = steps_per_epoch(c, o, workers);
     const char *servers = tally_spec_value(NULL, o->trainer, "servers").at;
     workload w = c->timings.load;
-    cost_job job = job_of(c, o, plan->method, net);
+    cost_job job = auto_cost_job(c, o, plan->method, net);
 
     workload_scale(&w, time);
     plan->micro_batch = (double)o->batch;
@@ -241,61 +262,4 @@ void auto_predict(const auto_conditions *c, const tally_config *o, auto_plan *pl
     plan->cost = fmax(planned * plan->step_factor, plan->epochs ? plan->steps : 0) *
                      plan->step_seconds +
                  rest;
-}
-
-static size_t method_of(const tally_config *o)
-{
-    return tally_trainer_spec_has(o->trainer, TALLY_HAS_CONSISTENCY) ? AUTO_SERVER
-                                                                     : AUTO_EXACT;
-}
-
-tally_status auto_time_given(auto_conditions *c, const tally_config *o,
-                             const tally_comm *clock)
-{
-    auto_timings *t = &c->timings;
-
-    TALLY_TRY(auto_time_passes(c, clock));
-    return timing_of_compression(clock, c->rates, o, t->load.sizes.weights,
-                                 &t->work[method_of(o)], &t->serve[method_of(o)]);
-}
-
-auto_plan auto_predict_given(auto_conditions c, const tally_config *o,
-                             const tally_comm *clock)
-{
-    auto_plan plan = {method_of(o), auto_count_hosts(&c), .seconds = (double)INFINITY};
-
-    if (!clock || !auto_time_given(&c, o, clock)) auto_predict(&c, o, &plan);
-    return plan;
-}
-
-/* The simulator sends the messages, so they are free here.  Options without a cost have only their update. */
-sim_charges auto_charges(const tally_run *run)
-{
-    const tally_config *o = run->options;
-    const double speed = sim_speed_of(run->comm), memory = workload_rates(run).memory;
-
-    if (!(memory > 0) || isinf(memory)) return (sim_charges){0};
-    if (!tally_trainer_has(run->trainer, TALLY_STEPS_BY_RULE) ||
-        tally_provides(&run->trainer->about, NULL, "layer_stages"))
-        return (sim_charges){.messages = true};
-    auto_conditions c = auto_conditions_of(run, run);
-    workload *w = &c.timings.load;
-    step_cost cost = {0};
-
-    *w = workload_of_model(run);
-    if (workload_add_update(w, run, c.rates) || auto_time_given(&c, o, run->comm))
-        tally_error_clear();
-    cost_job job = job_of(&c, o, method_of(o), c.job.network);
-
-    job.network.protocol = TALLY_PROTOCOL_RDMA;
-    if (job.network.ranks > 1 && run_step_cost(job, &cost)) tally_error_clear();
-    memset(job.network.link, 0, sizeof job.network.link);
-    const double update =
-        workload_step(w, (double)o->batch, fmax((double)o->accumulate, 1));
-    const double muon = auto_orthogonalization_seconds(w, w->per_flop, &job, false);
-
-    if (!tally_provides(&run->trainer->about, NULL, "server_ranks"))
-        return (sim_charges){true, speed * (update + muon), speed * cost.work};
-    return (sim_charges){true, speed * update, speed * (job.work + muon),
-                         speed * (job.network.ranks > 1 ? cost.service : update)};
 }

@@ -3,19 +3,16 @@
  * Everything here is a function of its arguments, so ranks with the same measurements make the
  * same choice. */
 
-#ifndef TALLY_RUN_AUTO_PREDICTION_H
-#define TALLY_RUN_AUTO_PREDICTION_H
+#ifndef TALLY_PLAN_COST_PREDICTION_H
+#define TALLY_PLAN_COST_PREDICTION_H
 
-#include "comm/transport/sim/sim.h"
-#include "run/auto/conditions.h"
-
-enum { AUTO_ALL_SERVE = -1 };
+#include "plan/cost/conditions.h"
 
 typedef struct auto_plan {
     size_t method;
     int hosts;
     uint64_t batch, accumulate; /* as flags; 0: none is added */
-    int servers; /* as a flag; 0: none is added; AUTO_ALL_SERVE: every rank */
+    int servers; /* as a flag; 0: none is added; CANDIDATE_ALL_SERVE: every rank */
     auto_rounds rounds;
     bool balances;        /* --balance is added */
     bool has_epoch_limit; /* see plan_mode */
@@ -33,20 +30,16 @@ typedef struct auto_plan {
     double cost; /* the same with all steps that the quality needs; may be infinite */
 } auto_plan;
 
+/* train_cost, with the buckets and the batch normalization that a new run with these options would
+ * have on that network. */
+tally_status plan_step_cost(cost_job job, step_cost *cost);
+
+/* The job of a method with these options on that network, without its computation. */
+cost_job auto_cost_job(const auto_conditions *c, const tally_config *o, size_t method,
+                       tally_network network);
+
 /* Completes a plan.  o: its options, with its rounds. */
 void auto_predict(const auto_conditions *c, const tally_config *o, auto_plan *plan);
-
-/* Predicts the time for options that no search has chosen, on all hosts.  c needs only its
- * load; the rest is timed as in auto_assess_methods. */
-auto_plan auto_predict_given(auto_conditions c, const tally_config *o,
-                             const tally_comm *clock);
-
-/* Only those timings, as the method AUTO_SERVER or AUTO_EXACT. */
-tally_status auto_time_given(auto_conditions *c, const tally_config *o,
-                             const tally_comm *clock);
-
-/* The terms of that prediction which the modeled clock charges an open run.  Local. */
-sim_charges auto_charges(const tally_run *run);
 
 /* The time of its computation, relative to that on the slowest rank of the job. */
 double auto_relative_time(const auto_conditions *c, const auto_plan *plan);

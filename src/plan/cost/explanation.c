@@ -2,7 +2,7 @@
 
 #include "base/digits.h"
 #include "base/text.h"
-#include "run/auto/search.h"
+#include "plan/cost/search.h"
 
 #define MILLISECONDS(seconds) TALLY_DIGITS(1e3 * (seconds), 3)
 #define APPEND(...)                                                                    \
@@ -53,10 +53,10 @@ void auto_explain(const auto_conditions *c, const auto_plan *plan, auto_choice *
 {
     const auto_plan all = auto_default_plan(c, auto_count_hosts(c));
     const tally_network net = auto_network_on(c, plan->hosts);
-    const int stages = (int)c->request->options->pipeline;
+    const int stages = (int)c->request->resolved->pipeline;
     size_t used = 0;
 
-    auto_write_flags(c, plan, choice->flags);
+    auto_choice_set(choice, auto_candidate_of(c, plan), c->base == AUTO_SERVER);
     choice->ranks = net.ranks * stages;
     choice->hosts = stages > 1 && c->facts ? c->facts->hosts : net.nodes;
     choice->idle_ranks = c->job.network.ranks - net.ranks;

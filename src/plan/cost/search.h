@@ -2,11 +2,11 @@
  *
  * All functions are local, and depend only on their arguments. */
 
-#ifndef TALLY_RUN_AUTO_SEARCH_H
-#define TALLY_RUN_AUTO_SEARCH_H
+#ifndef TALLY_PLAN_COST_SEARCH_H
+#define TALLY_PLAN_COST_SEARCH_H
 
-#include "run/auto/choice.h"
-#include "run/auto/prediction.h"
+#include "plan/cost/choice.h"
+#include "plan/cost/prediction.h"
 
 /* The request with its base method on so many hosts. */
 auto_plan auto_default_plan(const auto_conditions *c, int hosts);
@@ -19,14 +19,13 @@ auto_plan auto_best_plan(const auto_conditions *c);
 
 void auto_keep_better(auto_plan *best, auto_plan plan);
 
-/* Writes the flags of a plan, which replace the strategy. */
-void auto_write_flags(const auto_conditions *c, const auto_plan *plan,
-                      char flags[AUTO_FLAGS_MAX]);
+/* The options of a plan, which replace the strategy. */
+plan_candidate auto_candidate_of(const auto_conditions *c, const auto_plan *plan);
 
 /* explanation.c: completes a choice that has its seconds. */
 void auto_explain(const auto_conditions *c, const auto_plan *plan, auto_choice *choice);
 
-/* auto.c: whether --strategy async leaves a run as it is, although the search has found this choice. */
+/* Whether --strategy async leaves a run as it is, although the search has found this choice. */
 bool auto_keeps_server_defaults(const auto_conditions *c, const auto_choice *choice);
 
 #endif

@@ -1,18 +1,17 @@
 /* methods.h — the methods that --strategy auto chooses from, and the steps that they lose. */
 
-#ifndef TALLY_RUN_AUTO_METHODS_H
-#define TALLY_RUN_AUTO_METHODS_H
+#ifndef TALLY_PLAN_COST_METHODS_H
+#define TALLY_PLAN_COST_METHODS_H
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "plan/method/candidate.h"
 
 typedef struct auto_method {
-    const char *name, *flags;
+    const char *name;
+    plan_candidate options;
     double extra_steps; /* to a given loss, as a share of the planned ones */
     double steps_per_doubling, rounds_lost; /* what longer rounds add to the steps */
     bool is_local;                          /* it takes rounds of local steps */
-    bool sets_muon, sends_signs, sets_codec;
+    bool sends_signs;
     bool suits_one_host; /* it saves more than bytes */
     bool sends_rows;     /* of the table of a model for sparse input */
 } auto_method;

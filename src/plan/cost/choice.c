@@ -1,9 +1,18 @@
 /* choice.c — the choice of --strategy auto as JSON, for the manifest and for --json. */
 
-#include "run/auto/choice.h"
+#include "plan/cost/choice.h"
 
 #include <limits.h>
 #include <stdio.h>
+#include <string.h>
+
+void auto_choice_set(auto_choice *choice, plan_candidate options, bool is_async)
+{
+    choice->options = options;
+    choice->is_async = is_async;
+    choice->sets_batch = options.batch || options.accumulate;
+    candidate_print(&options, choice->flags);
+}
 
 static int read_count(const json_t *json, const char *key)
 {
@@ -38,6 +47,8 @@ void auto_choice_read(auto_choice *choice, const json_t *json)
     if (!flags || !reason) return;
     snprintf(choice->flags, sizeof choice->flags, "%s", flags);
     snprintf(choice->reason, sizeof choice->reason, "%s", reason);
+    choice->is_async = strstr(flags, "--strategy async");
+    choice->sets_batch = strstr(flags, "--batch-size") || strstr(flags, "--accumulate");
     choice->seconds = json_number_value(json_object_get(json, "seconds"));
     choice->ranks = read_count(json, "ranks");
     choice->hosts = read_count(json, "hosts");
