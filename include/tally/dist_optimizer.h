@@ -12,17 +12,17 @@
  *     tally_dist_optimizer_close(o);
  *
  *     strategy                 options
- *     Signum, majority vote    strategy=vote
+ *     majority vote            strategy=vote
  *     local SGD                mix=outer:every=H
- *     DiLoCo                   mix=outer:every=H,rate=0.7[,delay=1]  outer=nesterov
- *     either, compressed       exchange=gather  codec=topk:k=0.01
+ *     DiLoCo                   strategy=diloco  [mix.every=H]  [mix.delay=1]
+ *     either, compressed       compression=topk:k=0.01
  *     gossip                   mix=gossip:graph=ring
  *     parameter server         strategy=async
  *     with bounded staleness   strategy=async  consistency=ssp:bound=B
  *     that only adds updates   strategy=async  optimizer=sgd
  *
- * The steps are those of `tally train`, by the same trainers.  Where tally/sync.h returns
- * a gradient, these calls return weights. */
+ * The steps are those of `tally train`, by the same trainers, and so are all derived options
+ * that need no data.  Where tally/sync.h returns a gradient, these calls return weights. */
 
 #ifndef TALLY_DIST_OPTIMIZER_H
 #define TALLY_DIST_OPTIMIZER_H
@@ -44,9 +44,10 @@ TALLY_API tally_status tally_dist_optimizer_new(tally_dist_optimizer **o);
  * mix, outer, groups, exchange, codec, aggregate, bucket, seed, patience or timeout; and
  * output, log_every, trace or trace_spans for a record of the communication.
  *
- * The default optimizer is sgd, which also applies the update of the program's own optimizer
- * if that is passed as the gradient, with a learning rate of 1.  Strategy vote has signum.
- * Strategy async has adamw, unless the program sets the trainer's key `servers`.
+ * A vote has signum, and a strategy with local steps or a server has adamw, unless the program
+ * sets the trainer's key `servers`.  Otherwise the default optimizer is sgd, which also applies
+ * the update of the program's own optimizer if that is passed as the gradient, with a learning
+ * rate of 1.
  *
  * With any optimizer but sgd a parameter server follows the recipe of `tally train`: it uses
  * look-ahead, and adapts the learning rate, SGD's momentum and Adam's unset betas to the
@@ -148,9 +149,10 @@ TALLY_API tally_status tally_dist_optimizer_save(tally_dist_optimizer *o, void *
                                                  size_t *size);
 
 /* Restores that state, between open and the first step.  To resume exactly, each rank
- * passes its own state here and its own weights to the first step.  A parameter server
- * continues from the weights that rank 0 passed to open, and each rank's state holds the
- * moments of its own slice; after finish, those of all.
+ * passes its own state here and its own weights to the first step.  A synchronous strategy
+ * continues with the stored optimizer and keys, except those that the program has set.  A
+ * parameter server continues from the weights that rank 0 passed to open, and each rank's
+ * state holds the moments of its own slice; after finish, those of all.
  *
  * Returns TALLY_MISMATCH on all ranks if the tensors, the strategy or the number of ranks
  * have changed, or if the states are of different steps; o is then as before.  Collective. */

@@ -1,27 +1,33 @@
 /* program_state.c — state as bytes, for a program that writes its own checkpoints.
  *
  * The bytes are a safetensors file with the arrays that a run's checkpoint has, such as
- * "exchange.memory".  Its metadata holds the step and what must match on restoring. */
+ * "exchange.memory".  Its metadata holds the step, what must match on restoring, and the
+ * options of the method.  A program continues with these, except for the keys that it gives. */
 
 #include "api/program_state.h"
 
 #include "tally/collective.h"
 
+#include "base/option.h"
 #include "comm/collective/butterfly/merge.h"
-#include "parallel/exchange/exchange.h"
-#include "parallel/exchange/levels.h"
 #include "parallel/plugin/state.h"
-#include "plan/exchange/form.h"
-#include "plan/plan.h"
+#include "run/checkpoint/migrate.h"
 #include "run/config/config.h"
-#include "train/other/local/mix.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <xxhash.h>
 
-enum { MAX_METADATA = 2 * TALLY_STATE_MAX_KEYS + 5 }; /* with step, group and NULL */
+static const char *const stored_options[] = {"exchange", "codec", "mix", "rule"};
+
+enum {
+    STORED_OPTIONS = sizeof stored_options / sizeof *stored_options,
+    MAX_METADATA = 2 * TALLY_STATE_MAX_KEYS + 7, /* with step, rule, group and NULL */
+    STORED_SPEC_MAX = 4096,
+    SHARED_SPEC_MAX = 256 /* a longer spec has only given keys, which all ranks have */
+};
 
 void tally_program_state_identify(tally_program_state *s, const tally_layout *layout,
                                   const tally_comm *comm)
@@ -38,11 +44,17 @@ static tally_status describe(const tally_program_state *s, const char *step,
 
     for (; n < 2 * TALLY_STATE_MAX_KEYS && s->metadata[n]; n++)
         metadata[n] = s->metadata[n];
-    metadata[n] = "step";
-    metadata[n + 1] = step;
-    metadata[n + 2] = s->group[0] ? "group" : NULL;
-    metadata[n + 3] = s->group;
-    metadata[n + 4] = NULL;
+    metadata[n++] = "step";
+    metadata[n++] = step;
+    if (s->optimizer) {
+        metadata[n++] = "rule";
+        metadata[n++] = s->optimizer;
+    }
+    if (s->group[0]) {
+        metadata[n++] = "group";
+        metadata[n++] = s->group;
+    }
+    metadata[n] = NULL;
     return tally_arrays_open(
         a, &(tally_checkpoint){.parts = s->parts, .part_count = s->part_count},
         TALLY_ARRAYS_SHARED | TALLY_ARRAYS_OWN);
@@ -75,133 +87,184 @@ static tally_status check_same_step(tally_comm *c, const char *what, uint64_t st
                                            what, step, first));
 }
 
-/* The key `levels` comes last.  It follows the hosts, and a state suits both of its values.
- * Before it, feedback=0 means the same as no such key. */
-static size_t length_without_levels(const char *spec)
-{
-    const char *levels = strstr(spec, ",levels=");
-    const char *end = levels ? levels : spec + strlen(spec),
-               *off = strstr(spec, ",feedback=0");
+/* ---- the stored options ---- */
 
-    return (size_t)((off && off + strlen(",feedback=0") == end ? off : end) - spec);
+/* These say where messages are combined, which changes no state.  A key without a value is 0. */
+static bool suits_state(const char *key, const char *stored, const char *given)
+{
+    return strcmp(*stored ? stored : "0", given) == 0 || strcmp(key, "levels") == 0 ||
+           strcmp(key, "form") == 0;
 }
 
-/* Where votes are counted changes no state, so it may differ. */
-static bool is_same_setting(const char *key, const char *saved, const char *now)
+/* spec <- the stored value of an option, with the keys that the program has given.  Returns whether
+ * the state suits them, and the program's member.  spec is empty if the stored value is invalid. */
+static bool merge_option(const tally_run *run, const char *option, const char *stored,
+                         char spec[STORED_SPEC_MAX])
 {
-    static const char form[] = "vote:form=";
+    const settings *s = run->config;
+    const tally_choice *c = tally_selection_option(&s->selection, option);
+    const tally_about *member = NULL;
+    void *keys = NULL;
+    char before[STORED_SPEC_MAX];
+    tally_status status =
+        tally_family_open(tally_settings_family(option), stored, &member, &keys);
+    bool suits = member == c->member;
 
-    if (strcmp(key, "exchange") != 0) return strcmp(saved, now) == 0;
-    if (strncmp(saved, form, strlen(form)) == 0 &&
-        strncmp(now, form, strlen(form)) == 0) {
-        saved += strcspn(saved, ",");
-        now += strcspn(now, ",");
+    for (const tally_option *o = status ? NULL : member->options;
+         !status && o && o->name; o++) {
+        if (!tally_settings_key(s, c, o->name).at) continue;
+        status = tally_option_print(o, keys, before, sizeof before);
+        if (!status)
+            status = tally_option_print(tally_options_find(c->member, o->name), c->keys,
+                                        spec, STORED_SPEC_MAX);
+        if (status || strcmp(before, spec) == 0) continue;
+        suits = suits && suits_state(o->name, before, spec);
+        status = tally_options_set(option, member, keys, o->name, spec);
     }
-    const size_t length = length_without_levels(saved);
-
-    return length == length_without_levels(now) && strncmp(saved, now, length) == 0;
+    if (!status) status = tally_spec_print(member, keys, spec, STORED_SPEC_MAX);
+    if (keys) tally_options_close(member, keys);
+    if (!status) return suits;
+    tally_error_clear();
+    spec[0] = '\0';
+    return false;
 }
 
-/* Checks the keys before "step", whose value in the file goes to *step. */
-static tally_status match_metadata(const char *const *metadata, const char *path,
-                                   const tally_safetensors *file, uint64_t *step)
+/* `ignored`: a key that need not match, or "". */
+static tally_status match_metadata(const tally_program_state *s,
+                                   const tally_safetensors *file, const char *ignored)
 {
-    for (const char *const *pair = metadata; pair[1] && strcmp(pair[0], "step") != 0;
-         pair += 2) {
-        const char *saved = tally_safetensors_metadata(file, pair[0]);
+    char spec[STORED_SPEC_MAX];
 
-        if (!saved || !is_same_setting(pair[0], saved, pair[1]))
-            return TALLY_FAIL(MISMATCH,
-                              "%s was saved with %s %.200s, but now it is %.200s", path,
-                              pair[0], saved ? saved : "unknown", pair[1]);
+    for (size_t i = 0; i < 2 * TALLY_STATE_MAX_KEYS && s->metadata[i]; i += 2) {
+        const char *key = s->metadata[i], *now = s->metadata[i + 1],
+                   *saved = tally_safetensors_metadata(file, key);
+
+        if (saved &&
+            (strcmp(saved, now) == 0 || strcmp(key, ignored) == 0 ||
+             (tally_settings_family(key) && merge_option(s->run, key, saved, spec))))
+            continue;
+        return TALLY_FAIL(MISMATCH, "%s was saved with %s %.200s, but now it is %.200s",
+                          s->what, key, saved ? saved : "unknown", now);
     }
-    const char *text = tally_safetensors_metadata(file, "step");
-    if (!text) return TALLY_FAIL(FORMAT, "%s has no step count", path);
-    *step = strtoull(text, NULL, 10);
+    return tally_safetensors_metadata(file, "step")
+               ? TALLY_OK
+               : TALLY_FAIL(FORMAT, "%s has no step count", s->what);
+}
+
+static uint64_t step_of(const tally_safetensors *file)
+{
+    return strtoull(tally_safetensors_metadata(file, "step"), NULL, 10);
+}
+
+typedef struct stored_method {
+    uint64_t step;
+    char specs[STORED_OPTIONS][STORED_SPEC_MAX]; /* empty: the run keeps its own */
+} stored_method;
+
+/* An optimizer need not match, since restoring checks its arrays.  One that needs the whole vector has
+ * other buckets, and cannot replace the default. */
+static const char *stored_optimizer(const tally_program_state *s,
+                                    const tally_safetensors *file)
+{
+    const char *spec = tally_migrate_optimizer(file);
+    const tally_rule_ops *stored =
+        (const void *)tally_spec_member(&tally_rule_family, spec);
+
+    if (stored && &stored->about == tally_spec_member(&tally_rule_family, s->optimizer))
+        return spec;
+    return s->names_optimizer || !stored || stored->whole || stored->asks ? NULL : spec;
+}
+
+static void read_method(const tally_program_state *s, const tally_safetensors *file,
+                        stored_method *method)
+{
+    method->step = step_of(file);
+    for (size_t i = 0; i < STORED_OPTIONS; i++) {
+        const char *option = stored_options[i];
+        const char *stored = s->optimizer && strcmp(option, "rule") == 0
+                                 ? stored_optimizer(s, file)
+                                 : tally_safetensors_metadata(file, option);
+
+        if (stored) merge_option(s->run, option, stored, method->specs[i]);
+    }
+}
+
+static uint64_t hash_of(const stored_method *method)
+{
+    uint64_t hash = method->step;
+
+    for (size_t i = 0; i < STORED_OPTIONS; i++)
+        hash = XXH3_64bits_withSeed(method->specs[i], strlen(method->specs[i]), hash);
+    return hash;
+}
+
+static tally_status record_option(tally_run *run, const char *option, const char *spec,
+                                  bool *has_changed)
+{
+    char now[TALLY_SPEC_MOST];
+
+    TALLY_TRY(tally_option_print(tally_settings_option(option), run->options, now,
+                                 sizeof now));
+    if (!spec[0] || strcmp(spec, now) == 0) return TALLY_OK;
+    *has_changed = true;
+    return tally_config_record(run, option, spec);
+}
+
+/* Restoring reports a state that is damaged or does not fit. */
+tally_status tally_program_state_adopt(const tally_program_state *s, tally_comm *comm,
+                                       const void *bytes, size_t size,
+                                       bool *has_changed)
+{
+    TALLY_SCOPED_SAFETENSORS file = {0};
+    stored_method method = {0};
+
+    *has_changed = false;
+    if (tally_safetensors_parse(&file, s->what, bytes, size) ||
+        match_metadata(s, &file, "rank"))
+        tally_error_clear();
+    else
+        read_method(s, &file, &method);
+    const uint64_t hash = hash_of(&method);
+    uint64_t range[] = {hash, ~hash};
+
+    if (comm) TALLY_TRY(tally_merge_min_pair(comm, range));
+    for (size_t i = 0; range[0] == ~range[1] && i < STORED_OPTIONS; i++)
+        TALLY_TRY(
+            record_option(s->run, stored_options[i], method.specs[i], has_changed));
     return TALLY_OK;
 }
 
-/* spec <- the run's exchange, as it is derived for that state.  Restoring reports a damaged state. */
-static void derive_exchange(const tally_run *run, const tally_comm *c,
-                            const void *bytes, size_t size, char spec[TALLY_SPEC_MOST])
-{
-    TALLY_SCOPED_SAFETENSORS file = {0};
-    tally_run copy = {.objective = run->objective};
-    const char *ranks = tally_safetensors_parse(&file, "", bytes, size)
-                            ? NULL
-                            : tally_safetensors_metadata(&file, "ranks");
-    const char *stored = ranks && strtol(ranks, NULL, 10) == c->size
-                             ? tally_safetensors_metadata(&file, "exchange")
-                             : NULL;
-    const bool is_derived =
-        stored && !tally_config_copy(&copy, run, NULL) && !run_plan_resolve(&copy) &&
-        !plan_program_exchange(copy.config, c->size, c->nodes, 0, stored) &&
-        is_same_setting("exchange", stored, copy.options->exchange);
-
-    snprintf(spec, TALLY_SPEC_MOST, "%s",
-             (is_derived ? &copy : run)->options->exchange);
-    tally_config_close(&copy);
-    tally_error_clear();
-}
-
-static tally_status reopen(tally_run *run, tally_exchange *x, const char *spec)
-{
-    const tally_exchange before = *x;
-
-    TALLY_TRY(tally_config_record(run, "exchange", spec));
-    tally_exchange_close(x);
-    *x = (tally_exchange){.codec = before.codec,
-                          .aggregate = before.aggregate,
-                          .in_place = before.in_place,
-                          .for_first = before.for_first};
-    TALLY_TRY(tally_exchange_open(x, spec, before.comm, before.layout, before.plan,
-                                  before.plan_count, before.seed));
-    return tally_mix_apart(&run->mix) ? exchange_share_residuals(x) : TALLY_OK;
-}
-
-tally_status tally_program_state_adopt(tally_run *run, tally_exchange *x,
-                                       tally_comm *comm, const void *bytes, size_t size)
-{
-    char spec[TALLY_SPEC_MOST];
-
-    if (!x->ops) return TALLY_OK;
-    derive_exchange(run, comm ? comm : x->comm, bytes, size, spec);
-    uint64_t is_same = strcmp(spec, run->options->exchange) == 0;
-
-    if (comm) TALLY_TRY(tally_merge_max(comm, &is_same));
-    if (is_same) return TALLY_OK;
-    const tally_status status = reopen(run, x, spec);
-
-    return comm ? tally_agree(comm, status) : status;
-}
-
-typedef struct restored_exchange {
+typedef struct latest_method {
     uint64_t step;
-    char spec[PLAN_EXCHANGE_MAX];
-} restored_exchange;
+    char exchange[SHARED_SPEC_MAX], compressor[SHARED_SPEC_MAX];
+} latest_method;
 
 static void keep_later(void *left, const void *right)
 {
-    if (((const restored_exchange *)right)->step > ((restored_exchange *)left)->step)
-        memcpy(left, right, sizeof(restored_exchange));
+    if (((const latest_method *)right)->step > ((latest_method *)left)->step)
+        memcpy(left, right, sizeof(latest_method));
 }
 
-tally_status tally_program_state_agree(tally_run *run, tally_exchange *x,
-                                       uint64_t *step)
+static void share_spec(const char *spec, char shared[SHARED_SPEC_MAX])
 {
-    const char *own = run->options->exchange;
-    restored_exchange latest = {*step};
-
-    if (!x->ops->codes &&
-        !tally_spec_provides(&tally_exchange_family, own, "optional_feedback"))
-        return TALLY_OK;
-    snprintf(latest.spec, sizeof latest.spec, "%s", own);
-    TALLY_TRY(tally_merge_record(x->comm, &latest, sizeof latest, keep_later));
-    *step = latest.step;
-    return strncmp(latest.spec, own, sizeof latest.spec - 1) == 0
-               ? TALLY_OK
-               : reopen(run, x, latest.spec);
+    if (strlen(spec) < SHARED_SPEC_MAX) memcpy(shared, spec, strlen(spec));
 }
+
+tally_status tally_program_state_agree(tally_run *run, tally_comm *comm, uint64_t *step,
+                                       bool *has_changed)
+{
+    latest_method latest = {*step};
+
+    share_spec(run->options->exchange, latest.exchange);
+    share_spec(run->options->codec, latest.compressor);
+    TALLY_TRY(tally_merge_record(comm, &latest, sizeof latest, keep_later));
+    *step = latest.step;
+    *has_changed = false;
+    TALLY_TRY(record_option(run, "exchange", latest.exchange, has_changed));
+    return record_option(run, "codec", latest.compressor, has_changed);
+}
+
+/* ---- the arrays ---- */
 
 static void fill_arrays(const tally_arrays *a, const tally_safetensors *file)
 {
@@ -219,7 +282,6 @@ tally_status tally_program_state_restore(const tally_program_state *s, tally_com
     TALLY_SCOPED_SAFETENSORS file = {0};
     TALLY_SCOPED_ARRAYS a = {0};
     const char *metadata[MAX_METADATA];
-    uint64_t saved = 0;
     tally_status status = tally_safetensors_parse(&file, s->what, bytes, size);
     const tally_array *plugins =
         status ? NULL : tally_safetensors_find(&file, PLUGIN_ARRAY);
@@ -227,13 +289,13 @@ tally_status tally_program_state_restore(const tally_program_state *s, tally_com
     for (size_t i = 0; !status && i < s->part_count; i++)
         status = plugin_state_resize(s->parts[i].state, plugins ? plugins->bytes : 0);
     if (!status) status = describe(s, "", metadata, &a);
-    if (!status) status = match_metadata(metadata, s->what, &file, &saved);
+    if (!status) status = match_metadata(s, &file, "");
     if (!status) status = tally_arrays_match(&a, s->what, &file);
     TALLY_TRY(comm ? tally_agree(comm, status) : status);
-    if (comm) TALLY_TRY(check_same_step(comm, s->what, saved));
+    if (comm) TALLY_TRY(check_same_step(comm, s->what, step_of(&file)));
     fill_arrays(&a, &file);
     for (size_t i = 0; i < s->part_count; i++)
         TALLY_TRY(plugin_state_restore(s->parts[i].state));
-    *step = saved;
+    *step = step_of(&file);
     return TALLY_OK;
 }

@@ -18,7 +18,7 @@
 #include "parallel/exchange/levels.h"
 #include "parallel/exchange/powersgd.h"
 #include "parallel/plugin/state.h"
-#include "plan/exchange/form.h"
+#include "plan/plan.h"
 #include "plan/request/names.h"
 #include "run/accounting.h"
 #include "run/checkpoint/checkpoint.h"
@@ -111,6 +111,19 @@ const tally_layout *tally_sync_layout(const tally_sync *s)
 
 /* ---- open ---- */
 
+tally_status program_plan(tally_run *run, const tally_comm *comm,
+                          const tally_layout *layout)
+{
+    const int ranks = comm ? comm->size : 1;
+    const plan_facts facts = {.ranks = ranks,
+                              .hosts = comm ? comm->nodes : 1,
+                              .workers = ranks,
+                              .model.weights = (double)layout->length};
+
+    TALLY_TRY(run_plan_resolve(run));
+    return plan_apply(run->config, &facts, NULL);
+}
+
 static tally_status open_local(tally_sync *s)
 {
     const tally_layout *layout = &s->layout;
@@ -120,18 +133,16 @@ static tally_status open_local(tally_sync *s)
         return TALLY_FAIL(OPTION,
                           "there is nothing to exchange: no tensor was declared");
     /* The program has the optimizer, so the exchange must imply none. */
+    s->settings.objective = &s->objective;
     TALLY_TRY(tally_run_set(&s->settings, "rule", "sgd"));
-    TALLY_TRY(tally_config_resolve(&s->settings));
-    TALLY_TRY(plan_program_exchange(s->settings.config, s->comm->size, s->comm->nodes,
-                                    layout->length, NULL));
+    TALLY_TRY(program_plan(&s->settings, s->comm, layout));
+    TALLY_TRY(tally_config_check(&s->settings, s->comm->size));
     const tally_config *o = s->options = s->settings.options;
 
     TALLY_TRY(tally_exchange_is_whole(o->exchange, o->aggregate, &whole));
     whole |= tally_spec_provides(&tally_codec_family, o->codec, "per_tensor_messages");
     TALLY_TRY(tally_plan(layout, whole ? 0 : o->bucket * 1024, &s->buckets,
                          &s->bucket_count));
-    s->exchange = (tally_exchange){
-        .codec = o->codec, .aggregate = o->aggregate, .in_place = true};
     s->gradient =
         (gradient_sync){.exchange = &s->exchange,
                         .buffer = tally_allocate(layout->length, sizeof(tally_real))};
@@ -139,6 +150,18 @@ static tally_status open_local(tally_sync *s)
     if (s->gradient.buffer && s->ready) return TALLY_OK;
     return TALLY_FAIL(MEMORY, "no memory for the gradient of %zu weights",
                       layout->length);
+}
+
+/* Also after a restored state has changed the options. */
+static tally_status open_exchange(tally_sync *s)
+{
+    const tally_config *o = s->options;
+
+    tally_exchange_close(&s->exchange);
+    s->exchange = (tally_exchange){
+        .codec = o->codec, .aggregate = o->aggregate, .in_place = true};
+    return tally_exchange_open(&s->exchange, o->exchange, s->comm, &s->layout,
+                               s->buckets, s->bucket_count, o->seed);
 }
 
 static tally_status open_folder(tally_sync *s, const job_outline *job)
@@ -157,24 +180,12 @@ static tally_status open_folder(tally_sync *s, const job_outline *job)
         s->comm, status ? status : tally_metrics_open_events(s->metrics, path, 0));
 }
 
-static void warn_of_unused_options(const tally_sync *s)
+static void warn_of_uncompressed(const tally_sync *s)
 {
-    const tally_config *o = s->options;
-    char message[TALLY_SENTENCE_MOST];
+    const char *message = powersgd_warning(&s->exchange);
 
-    if (s->exchange.ops->codes || s->comm->rank != 0 || !s->observer.stalled) return;
-    const char *uncompressed = powersgd_warning(&s->exchange);
-
-    if (uncompressed) s->observer.stalled(s->observer.context, uncompressed);
-    if (tally_config_is_default("codec", o->codec) &&
-        tally_config_is_default("aggregate", o->aggregate))
-        return;
-    snprintf(
-        message, sizeof message,
-        "exchange %s does not use compressor %.200s and aggregate %.200s: choose exchange "
-        "gather",
-        s->exchange.ops->about.name, o->codec, o->aggregate);
-    s->observer.stalled(s->observer.context, message);
+    if (message && s->comm->rank == 0 && s->observer.stalled)
+        s->observer.stalled(s->observer.context, message);
 }
 
 tally_status tally_sync_open(tally_sync *s, tally_comm *comm)
@@ -201,10 +212,8 @@ tally_status tally_sync_open(tally_sync *s, tally_comm *comm)
     TALLY_TRY(tally_stall_watch(&s->stall, job));
     s->watched = true;
     TALLY_TRY(tally_timeline_open(&s->timeline, &job));
-    TALLY_TRY(tally_agree(comm, tally_exchange_open(&s->exchange, o->exchange, comm,
-                                                    &s->layout, s->buckets,
-                                                    s->bucket_count, o->seed)));
-    warn_of_unused_options(s);
+    TALLY_TRY(tally_agree(comm, open_exchange(s)));
+    warn_of_uncompressed(s);
     TALLY_TRY(open_folder(s, &job));
     s->opened = true;
     return tally_comm_set_clock(comm);
@@ -232,13 +241,21 @@ tally_status sync_guard(tally_sync *s, tally_status status)
                       (unsigned long long)s->step + 1);
 }
 
+/* The messages of a compressor or a vote depend on the step and on the stored options. */
+static tally_status agree_on_state(tally_sync *s)
+{
+    bool has_changed;
+
+    if (!s->exchange.ops->codes && s->exchange.ops->form != TALLY_BITS) return TALLY_OK;
+    TALLY_TRY(tally_program_state_agree(&s->settings, s->comm, &s->step, &has_changed));
+    return has_changed ? open_exchange(s) : TALLY_OK;
+}
+
 tally_status tally_sync_begin(tally_sync *s, double rate, tally_real **g)
 {
     TALLY_TRY(sync_guard(s, TALLY_OK));
     tally_watch_step(s->comm, s->step + 1);
-    if (!s->taken && !s->in_step)
-        TALLY_TRY(sync_guard(
-            s, tally_program_state_agree(&s->settings, &s->exchange, &s->step)));
+    if (!s->taken && !s->in_step) TALLY_TRY(sync_guard(s, agree_on_state(s)));
     s->began = tally_now(s->comm);
     if (s->last_ended <= 0) s->last_ended = s->began;
     TALLY_TRY(gradient_sync_begin(&s->gradient, s->step, rate, g));
@@ -399,6 +416,7 @@ static tally_status describe_state(tally_sync *s, tally_program_state *state)
         return TALLY_FAIL(OPTION, "%s is available only between steps", what);
     *state = (tally_program_state){
         .what = what,
+        .run = &s->settings,
         .parts = {{"exchange", &s->exchange.state},
                   {"aggregate", &s->exchange.aggregator.state},
                   {PLUGIN_PART, plugin_state_of(&s->exchange)}},
@@ -422,10 +440,12 @@ tally_status tally_sync_save(tally_sync *s, void **bytes, size_t *size)
 tally_status tally_sync_restore(tally_sync *s, const void *bytes, size_t size)
 {
     tally_program_state state;
+    bool has_changed;
 
     TALLY_TRY(describe_state(s, &state));
     s->gradient.had_no_rate = false;
-    TALLY_TRY(tally_program_state_adopt(&s->settings, &s->exchange, NULL, bytes, size));
+    TALLY_TRY(tally_program_state_adopt(&state, NULL, bytes, size, &has_changed));
+    if (has_changed) TALLY_TRY(open_exchange(s));
     TALLY_TRY(describe_state(s, &state));
     exchange_note_restore(&s->exchange);
     return tally_program_state_restore(&state, NULL, bytes, size, &s->step);

@@ -11,7 +11,8 @@
 
 struct tally_sync {
     /* What the program sets before open. */
-    tally_run settings; /* collects options by tally_run_set; never opened */
+    tally_run settings;        /* collects options by tally_run_set; never opened */
+    tally_objective objective; /* empty: says that the program has the gradient */
     tally_layout layout;
     tally_observer observer;
 
@@ -41,6 +42,10 @@ struct tally_sync {
     uint64_t taken; /* finished steps of this process */
     tally_spent spent;
 };
+
+/* Gives a run with its own objective the plan for these ranks (NULL: one) and tensors.  Local. */
+tally_status program_plan(tally_run *run, const tally_comm *comm,
+                          const tally_layout *layout);
 
 /* Returns `status` if that trainer, which may be NULL, is ADMM.  The message recommends `strategies`. */
 tally_status sync_refuse_admm(const char *trainer, tally_status status,

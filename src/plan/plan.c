@@ -44,6 +44,7 @@ static tally_status choose_numbers(recipe *r)
     plan_choose_vote(r);
     TALLY_TRY(plan_choose_batch(r));
     if (!(r->facts->rows > 0)) {
+        objective_choose_numbers(r);
         plan_choose_exchange(r);
         return r->status;
     }

@@ -9,6 +9,7 @@
  *     batch.c                    batch size, accumulation and epochs
  *     scaling.c                  the largest batch size that keeps the quality; what a long run is
  *     rate.c                     learning rate, warm-up and weight decay
+ *     objective.c                the rules that need no data, for a program's own gradient
  *     exchange/form.c            the levels, replies and buckets of the exchange
  *     batch_norm.c               whose statistics batch normalization uses
  *     plan/recipe/recipe_constants.h   the tuned constants of all rules

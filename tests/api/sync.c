@@ -157,7 +157,7 @@ Test(sync, reduces_in_place_to_the_same_bits)
         expect_ok(tally_launch("sim:ranks=3", check_in_place, (void *)how[i]));
 }
 
-/* After half of the steps another one goes on from the bytes. */
+/* After half of the steps another one goes on from the bytes, and leaves the keys open. */
 static tally_status check_state(tally_comm *c, void *context)
 {
     const char *const *how = context;
@@ -174,7 +174,7 @@ static tally_status check_state(tally_comm *c, void *context)
         TALLY_TRY(take_step(first, c, &again));
     TALLY_TRY(tally_sync_save(first, &bytes, &size));
     tally_sync_close(first);
-    TALLY_TRY(open_sync(&second, c, how[0], how[1]));
+    TALLY_TRY(open_sync(&second, c, how[2], how[3]));
     TALLY_TRY(tally_sync_restore(second, bytes, size));
     for (int k = STEPS / 2; k < STEPS; k++)
         TALLY_TRY(take_step(second, c, &again));
@@ -189,10 +189,12 @@ static tally_status check_state(tally_comm *c, void *context)
 
 Test(sync, goes_on_from_its_bytes)
 {
-    const char *const how[][2] = {
-        {"gather",   "topk:k=0.05"},
-        {"powersgd", "fp32"       },
-        {"vote",     "fp32"       }
+    const char *const how[][4] = {
+        {"gather",          "topk:k=0.05",     "gather",   "topk:k=0.05"},
+        {"gather",          "sign:block=4096", "gather",   "sign"       },
+        {"powersgd",        "fp32",            "powersgd", "fp32"       },
+        {"vote",            "fp32",            "vote",     "fp32"       },
+        {"vote:feedback=0", "fp32",            "vote",     "fp32"       }
     };
 
     for (size_t i = 0; i < sizeof how / sizeof *how; i++)
@@ -247,6 +249,8 @@ static tally_status misuse(tally_comm *c, void *context)
     expect_ok(tally_sync_new(&s));
     expect_fail(tally_sync_save(s, &bytes, &size), OPTION,
                 "only after tally_sync_open");
+    tally_sync_close(s);
+    expect_fail(open_sync(&s, c, "vote", "bf16"), OPTION, "cannot be used with");
     tally_sync_close(s);
     expect_ok(open_sync(&s, c, "allreduce", "fp32"));
     expect_fail(tally_sync_ready(s, 0), OPTION,

@@ -181,6 +181,7 @@ static tally_status open(tally_dist_optimizer *o)
     TALLY_TRY(check_only_server(o->comm));
     if (o->servers_optimize) TALLY_TRY(tally_agree(o->comm, open_server_optimizer(o)));
     ((tally_server *)o->run.trainer_options)->has_program_loops = true;
+    o->run.schedule.rate = 1; /* each push has its own */
     o->ops.gradient = gradient;
     o->run.after_step = after_step;
     return coroutine_resume(&o->trainer);

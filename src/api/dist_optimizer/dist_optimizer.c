@@ -11,13 +11,14 @@
 #include "comm/monitor/watch.h"
 #include "comm/progress_on_demand.h"
 #include "comm/tags.h"
-#include "plan/exchange/form.h"
+#include "parallel/exchange/powersgd.h"
 #include "plan/plan.h"
 #include "plan/request/names.h"
 #include "plan/request/settings.h"
 #include "run/auto/auto.h"
 #include "run/config/config.h"
 #include "run/internals.h"
+#include "train/common/observer.h"
 #include "train/trainer.h"
 
 #include <inttypes.h>
@@ -97,7 +98,6 @@ tally_status tally_dist_optimizer_derive(tally_dist_optimizer *o, uint64_t steps
     TALLY_TRY(check_not_open(o));
     if (!option) return TALLY_FAIL(OPTION, "there is no option %s", name);
     TALLY_TRY(dist_resolve_options(o));
-    TALLY_TRY(plan_program_exchange(o->run.config, 1, 1, 0, NULL));
     if (steps) TALLY_TRY(plan_rounds(o->run.config, steps));
     *value = o->value;
     return tally_option_print(option, o->run.options, o->value, sizeof o->value);
@@ -212,7 +212,9 @@ tally_status tally_dist_optimizer_open(tally_dist_optimizer *o, tally_comm *comm
     /* The job that owns the watchdog may be in the middle of a step. */
     if (comm->watch) TALLY_TRY(tally_comm_split(comm, 0, comm->rank, &o->split));
     TALLY_TRY(tally_run_open(&o->run, o->split ? o->split : comm));
-    dist_warn_of_options(o);
+    const char *uncompressed = powersgd_warning(&o->run.exchange);
+
+    if (uncompressed) run_warn(&o->run, "%s", uncompressed);
     TALLY_TRY(driver->open(o));
     o->driver = driver;
     return TALLY_OK;

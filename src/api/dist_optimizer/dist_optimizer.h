@@ -62,9 +62,6 @@ struct tally_dist_optimizer {
 /* Gives o->run its options, for the ranks of o->comm if that is set.  Local. */
 tally_status dist_resolve_options(tally_dist_optimizer *o);
 
-/* Once the run is open, warns of options that do less than they suggest.  Local. */
-void dist_warn_of_options(const tally_dist_optimizer *o);
-
 /* g <- factor * o->g, and tells the listener. */
 tally_status dist_copy_gradient(const tally_dist_optimizer *o, double factor,
                                 tally_real *g, tally_listener listener,

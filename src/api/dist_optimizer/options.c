@@ -1,12 +1,10 @@
 /* options.c — the options of the run: those that the program has set, and its defaults. */
 
 #include "api/dist_optimizer/dist_optimizer.h"
+#include "api/sync.h"
 #include "base/spec/pairs.h"
-#include "parallel/exchange/powersgd.h"
-#include "plan/plan.h"
 #include "plan/recipe/recipe.h"
 #include "run/config/config.h"
-#include "train/common/observer.h"
 #include "train/server/consistency/consistency.h"
 
 #include <stdio.h>
@@ -27,41 +25,27 @@ static bool needs_servers(const tally_run *run)
            !tally_settings_winner(run->config, "trainer.servers");
 }
 
-/* A program that places the servers itself may pass updates as gradients, and so keeps sgd. */
-static tally_status set_defaults(tally_run *run)
+/* A strategy with local steps or a server has the command's optimizer.  A program that places the
+ * servers itself may pass updates as gradients. */
+static bool has_adamw_strategy(const tally_run *run)
 {
-    if (needs_servers(run)) {
-        const setting *strategy = tally_settings_winner(run->config, "strategy");
+    const settings *s = run->config;
 
-        if (strategy && !tally_settings_winner(run->config, "rule") &&
-            tally_spec_provides(&tally_strategy_family, strategy->value,
-                                "fitted_server"))
-            TALLY_TRY(tally_run_set(run, "rule", "adamw"));
-        TALLY_TRY(tally_run_set(run, "trainer.servers", "all"));
-    }
-    if (!tally_config_says(run, "rule") && !value_of(run, "rule"))
-        TALLY_TRY(tally_run_set(run, "rule", "sgd"));
-    return tally_run_set(run, "rate", "1");
+    return tally_settings_strategy(s, "mix") ||
+           (needs_servers(run) && plan_strategy_has(s, "fitted_server"));
 }
 
-static int count_workers(const tally_dist_optimizer *o)
+/* Callers pass a learning rate for SGD, unless the method has an optimizer of its own. */
+static tally_status set_optimizer(tally_run *run)
 {
-    return o->comm ? o->comm->size : 1;
-}
+    if (tally_settings_winner(run->config, "rule")) return TALLY_OK;
+    if (has_adamw_strategy(run)) return tally_run_set(run, "rule", "adamw");
+    if (tally_config_says(run, "rule")) return TALLY_OK;
+    TALLY_TRY(run_plan_resolve(run));
+    const recipe r = recipe_of(run->config, NULL);
 
-/* The results become settings, because a run without data derives nothing when it is opened. */
-static tally_status apply_recipe(tally_dist_optimizer *o, void (*rules)(recipe *r))
-{
-    recipe r = recipe_of(o->run.config, NULL);
-    const settings *s = r.settings;
-
-    r.workers = count_workers(o);
-    rules(&r);
-    TALLY_TRY(r.status);
-    o->lr_factor *= r.rate;
-    for (size_t i = 0; i < s->derived_count; i++)
-        TALLY_TRY(tally_run_set(&o->run, s->derived[i].name, s->derived[i].value));
-    return run_plan_resolve(&o->run);
+    return plan_has_general_optimizer(&r) ? tally_run_set(run, "rule", "sgd")
+                                          : TALLY_OK;
 }
 
 /* The recipe's rate is for Adam, and momentum SGD can diverge at it.  With u updates in a step,
@@ -69,7 +53,7 @@ static tally_status apply_recipe(tally_dist_optimizer *o, void (*rules)(recipe *
  * decoupled decay depend on the rate differently, so they keep beta and divide the rate by u. */
 static tally_status adapt_momentum(tally_dist_optimizer *o, const recipe *r)
 {
-    const uint64_t workers = (uint64_t)count_workers(o);
+    const uint64_t workers = o->comm ? (uint64_t)o->comm->size : 1;
     const uint64_t pushes = tally_lookahead_pushes(
         (uint64_t)recipe_number(r, "consistency.pushes"), workers);
     const double updates = (double)workers / (double)pushes;
@@ -89,30 +73,18 @@ tally_status dist_resolve_options(tally_dist_optimizer *o)
 {
     tally_config_close(&o->run);
     TALLY_TRY(tally_config_copy(&o->run, &o->request, NULL));
-    TALLY_TRY(set_defaults(&o->run));
+    TALLY_TRY(set_optimizer(&o->run));
+    if (needs_servers(&o->run))
+        TALLY_TRY(tally_run_set(&o->run, "trainer.servers", "all"));
     TALLY_TRY(run_plan_resolve(&o->run));
     const recipe r = recipe_of(o->run.config, NULL);
+    const double base = o->run.options->rate;
 
-    o->lr_factor = 1;
     o->servers_optimize = r.has[CAP_server_ranks] && !r.has[CAP_plain_sgd];
-    if (plan_preset_round(&r) > 0) return apply_recipe(o, rounds_choose_keys);
-    if (!o->servers_optimize) return TALLY_OK;
-    TALLY_TRY(apply_recipe(o, server_choose_consistency));
+    o->lr_factor = 0;
     if (r.has[CAP_momentum_sgd] && r.has[CAP_predicted_weights])
-        return adapt_momentum(o, &r);
-    return apply_recipe(o, server_correct_optimizer);
-}
-
-void dist_warn_of_options(const tally_dist_optimizer *o)
-{
-    const char *strategy = tally_settings_strategy(o->run.config, "mix");
-    const char *uncompressed = powersgd_warning(&o->run.exchange);
-
-    if (uncompressed) run_warn(&o->run, "%s", uncompressed);
-    if (strategy && !tally_config_says(&o->request, "rule"))
-        run_warn(
-            &o->run,
-            "strategy %s takes local steps of plain SGD here: set optimizer to adamw, "
-            "as in tally train, or to sgd if you pass your own optimizer's updates",
-            strategy);
+        TALLY_TRY(adapt_momentum(o, &r));
+    TALLY_TRY(program_plan(&o->run, o->comm, &o->objective.layout));
+    if (!(o->lr_factor > 0)) o->lr_factor = o->run.options->rate / base;
+    return TALLY_OK;
 }

@@ -10,6 +10,7 @@
 #include "comm/collective/blocking.h"
 #include "comm/collective/butterfly/merge.h"
 #include "comm/progress.h"
+#include "run/config/config.h"
 #include "run/setup/setup.h"
 #include "train/other/local/mix.h"
 #include "train/server/store/store.h"
@@ -32,6 +33,10 @@ static void describe(tally_dist_optimizer *o, tally_program_state *state)
 
     *state = (tally_program_state){
         .what = what,
+        .run = run,
+        .optimizer = run->options->rule,
+        .names_optimizer =
+            o->request.config && tally_settings_winner(o->request.config, "rule"),
         .parts = {{"rule", &run->rule.state},
                   {"exchange", &run->exchange.state},
                   {"aggregate", &run->exchange.aggregator.state},
@@ -76,6 +81,17 @@ tally_status tally_dist_optimizer_save(tally_dist_optimizer *o, void **bytes,
     return status;
 }
 
+static tally_status adopt_method(tally_dist_optimizer *o, const void *bytes,
+                                 size_t size)
+{
+    tally_program_state state;
+    bool has_changed;
+
+    describe(o, &state);
+    TALLY_TRY(tally_program_state_adopt(&state, o->comm, bytes, size, &has_changed));
+    return has_changed ? tally_agree(o->comm, run_reopen_method(&o->run)) : TALLY_OK;
+}
+
 /* Each rank's weights are those of its stored group.  Without that key, groups went by rank numbers. */
 static tally_status keep_stored_groups(tally_dist_optimizer *o, const void *bytes,
                                        size_t size)
@@ -105,8 +121,7 @@ tally_status tally_dist_optimizer_restore(tally_dist_optimizer *o, const void *b
 
     if (!o->driver || o->finishing || o->pushes || step_of(o))
         return TALLY_FAIL(OPTION, "restore %s between open and the first step", what);
-    TALLY_TRY(
-        tally_program_state_adopt(&o->run, &o->run.exchange, o->comm, bytes, size));
+    if (o->driver == &dist_synchronous) TALLY_TRY(adopt_method(o, bytes, size));
     TALLY_TRY(keep_stored_groups(o, bytes, size));
     describe(o, &state);
     TALLY_TRY(tally_program_state_restore(&state, o->comm, bytes, size, &step));

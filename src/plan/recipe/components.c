@@ -30,8 +30,10 @@ static bool keys_suit(const settings *s, const char *option, const char *member)
 
 /* The plain SGD of a parameter server or a compressor stands for the default optimizer without its
  * momentum. */
-static bool is_general_default(const recipe *r, const tally_choice *optimizer)
+bool plan_has_general_optimizer(const recipe *r)
 {
+    const tally_choice *optimizer = plan_choice(r, "rule");
+
     if (optimizer->strategy)
         return tally_provides(optimizer->member, NULL, "plain_sgd");
     return !optimizer->implied_by || optimizer->is_fallback ||
@@ -97,10 +99,9 @@ static void choose_for_optimizer(recipe *r, bool rate_is_for_sgd)
 {
     settings *s = r->settings;
 
-    const tally_choice *optimizer = plan_choice(r, "rule"),
-                       *model = plan_choice(r, "model");
+    const tally_choice *model = plan_choice(r, "model");
     const bool is_named = plan_is_given(s, "rule");
-    const bool is_general = !is_named && is_general_default(r, optimizer);
+    const bool is_general = !is_named && plan_has_general_optimizer(r);
     const bool is_replaceable = is_general && keys_suit(s, "rule", adamw);
     const bool is_standard = is_standard_method(r);
     const bool has_rules = is_general ? is_replaceable : plan_derives_rate(r);
@@ -229,6 +230,7 @@ tally_status plan_choose_components(settings *s, bool rate_is_for_sgd)
 
     if (has_open_admm_keys(&r)) choose_for_admm(&r);
     if (trains_model_on_data(&r)) choose_for_optimizer(&r, rate_is_for_sgd);
+    objective_choose_components(&r);
     choose_muon_tensors(&r, "rule", "rule.tensors");
     choose_muon_tensors(&r, "outer", "outer.tensors");
     if (s->resolved->threads > 1 && rates_are_modeled(s->resolved))

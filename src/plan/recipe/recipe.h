@@ -136,8 +136,15 @@ double recipe_clamp(double x, double min, double max);
 /* components.c: plan_resolve, with the answer for a mode that depends on the rate. */
 tally_status plan_choose_components(settings *request, bool rate_is_for_sgd);
 
+/* components.c: whether the default optimizer is not one that the method needs. */
+bool plan_has_general_optimizer(const recipe *r);
+
 /* components.c: whether the trainer is pdADMM, with derived keys. */
 bool plan_has_admm_recipe(const recipe *r);
+
+/* objective.c: the rules for a program's own gradient, without and with the facts. */
+void objective_choose_components(recipe *r);
+void objective_choose_numbers(recipe *r);
 
 /* precision.c: chooses auto or float, if no precision is given. */
 void plan_choose_precision(recipe *r);

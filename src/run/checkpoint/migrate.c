@@ -287,6 +287,16 @@ tally_status tally_migrate_checkpoint(json_t *manifest)
 
 /* ---- arrays of state ---- */
 
+/* Up to 1.1 a state named no optimizer.  Its arrays tell the three defaults apart. */
+const char *tally_migrate_optimizer(const tally_safetensors *state)
+{
+    const char *stored = tally_safetensors_metadata(state, "rule");
+
+    if (stored) return stored;
+    if (tally_safetensors_find(state, "rule.v")) return "adamw";
+    return tally_safetensors_find(state, "rule.m") ? "signum" : "sgd";
+}
+
 bool tally_migrate_may_lack(const char *name)
 {
     return strcmp(name, "mix.pulled") == 0 || strcmp(name, "mix.gradients") == 0 ||

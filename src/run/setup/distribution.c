@@ -6,6 +6,7 @@
 #include "comm/two_level.h"
 #include "optim/clip/clip.h"
 #include "optim/optimizer/muon.h"
+#include "optim/optimizer/rule.h"
 #include "optim/penalty/penalty.h"
 #include "parallel/attack/attack.h"
 #include "parallel/buckets/owner_exchange.h"
@@ -240,6 +241,16 @@ tally_status run_regroup(tally_run *run, const int *group_of_rank)
     run->learner->rank_order = NULL;
     tally_nodes_close(order);
     return status;
+}
+
+tally_status run_reopen_method(tally_run *run)
+{
+    tally_exchange_close(&run->exchange);
+    tally_rule_close(&run->rule); /* before the mix, whose slots it borrows */
+    tally_mix_close(&run->mix);
+    TALLY_TRY(tally_rule_open(&run->rule, run->options->rule, &run->f->layout));
+    TALLY_TRY(tally_rule_start(&run->rule, run->w));
+    return open_exchange(run);
 }
 
 static tally_status shard_optimizer(tally_run *run)

@@ -67,6 +67,10 @@ tally_status run_order_ranks(tally_run *run);
 /* For a program with its own loop, before the first step: replaces the groups.  Collective. */
 tally_status run_regroup(tally_run *run, const int *group_of_rank);
 
+/* Before the first step of a run with its own objective: opens the optimizer, the mix and the exchange
+ * again, with the options that it has now and the same buckets.  Collective. */
+tally_status run_reopen_method(tally_run *run);
+
 /* Opens only run->crew: the ranks that hold weights.  Collective. */
 tally_status run_open_holders(tally_run *run);
 
