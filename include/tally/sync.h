@@ -14,8 +14,8 @@
  *     tally_sync_close(s);
  *     tally_comm_close(comm);
  *
- * Strategy vote has the error feedback that training needs.  Exchange vote returns the plain
- * majority of the signs, which loses rare classes, unless it has a key such as feedback=1.6.
+ * The options mean what they do in `tally train`, and open keys are derived as there.  The vote
+ * has error feedback; exchange vote:feedback=0 is the plain majority of the signs.
  *
  * The library prints nothing, installs no signal handlers and changes no thread counts.
  * All ranks must declare the same tensors and options, and take the same steps. */
@@ -53,8 +53,9 @@ TALLY_API void tally_sync_watch(tally_sync *s,
                                 void (*stalled)(void *context, const char *sentence),
                                 void *context);
 
-/* Checks that all ranks have the same program, options and tensors. comm must outlive
- * s, and may serve several synchronizers whose steps overlap. Collective. */
+/* Checks that the options combine, and that all ranks have the same program, options and
+ * tensors. comm must outlive s, and may serve several synchronizers whose steps overlap.
+ * Collective. */
 TALLY_API tally_status tally_sync_open(tally_sync *s, tally_comm *comm);
 
 /* The offsets of the tensors in the flat vector; borrowed. */
@@ -100,10 +101,10 @@ TALLY_API tally_status tally_sync_ledger(tally_sync *s, tally_ledger *ledger);
 
 /* Serializes this rank's exchange state, such as the error-feedback residual, for the
  * program's own checkpoint; free *bytes with free(). restore needs the same rank, world
- * size, tensors and exchange, and otherwise returns TALLY_MISMATCH. Call both between
- * steps. Local. In the first step of a compressor or vote, all ranks take the step count
- * and the method of the latest state that any has restored. After that, restore on all
- * ranks or on none. */
+ * size, tensors, exchange and compressor, and otherwise returns TALLY_MISMATCH. Keys that
+ * the program has not set take their stored values. Call both between steps. Local. In the
+ * first step of a compressor or vote, all ranks take the step count and the method of the
+ * latest state that any has restored. After that, restore on all ranks or on none. */
 TALLY_API tally_status tally_sync_save(tally_sync *s, void **bytes, size_t *size);
 TALLY_API tally_status tally_sync_restore(tally_sync *s, const void *bytes,
                                           size_t size);

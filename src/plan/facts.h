@@ -7,8 +7,6 @@
 
 #include "plan/recipe/ridge.h"
 
-enum { PLAN_EXCHANGE_MAX = 256 };
-
 typedef struct batch_norm_facts {
     /* The values per channel and sample in the narrowest such layer; 0: there is none. */
     uint64_t values;
@@ -54,7 +52,6 @@ typedef struct plan_facts {
     int ranks, hosts;
     int workers; /* the ranks that take a batch; a parameter server counts its own */
     bool only_evaluates, has_validation_files;
-    char stored_exchange[PLAN_EXCHANGE_MAX]; /* of what a program continues, or "" */
     bool survives; /* the launcher lets the job continue without lost ranks */
 } plan_facts;
 

@@ -38,7 +38,7 @@ assert exchange.steps == 1
 exchange.close()
 
 votes = np.array([1, 2, -3], np.float32) * (1 if rank < 2 else -1)
-tally.Exchange({"w": (3,)}, exchange="vote").mean([votes])
+tally.Exchange({"w": (3,)}, exchange="vote:feedback=0").mean([votes])
 if size == 3:
     assert (votes == [1, 1, -1]).all()
 

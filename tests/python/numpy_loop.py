@@ -55,15 +55,17 @@ def test_exchange_takes_the_strategies_that_are_exchanges():
     assert_equal(mean_of(values, strategy="allreduce", compression="bf16"), mean_of(values, compression="bf16"))
     votes = mean_of(values, 5, strategy="vote")
     assert_equal(abs(votes), 1)
-    assert_equal(votes, mean_of(values, 5, exchange="vote:feedback=0.8"))
+    assert_equal(votes, mean_of(values, 5, exchange="vote"))
     assert (votes != votes[0]).any(), "no error feedback"
+    plain = mean_of(values, 5, exchange="vote:feedback=0")
+    assert_equal(plain[1:], plain[:-1])
     for name in "async", "diloco", "sparseloco", "auto":
         with raises(f"strategy {name} is more than an exchange.*DistOptimizer"):
             mean_of(values, strategy=name)
     for interface in tally.Exchange, tally.DistOptimizer:
         with raises("pdADMM .* use no gradient, .* needs strategy allreduce, vote[^.:]*$"):
             interface(tree(0), strategy="pdadmm")
-    with raises("vote takes no compression"):
+    with raises("bf16 cannot be used with --exchange vote"):
         mean_of(values, strategy="vote", compression="bf16")
     with raises("did you mean vote"):
         mean_of(values, strategy="votes")

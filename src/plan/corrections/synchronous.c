@@ -15,7 +15,7 @@ bool synchronous_has_vote_feedback(const recipe *r)
 
 /* Without annealing the last steps keep their full size, also where the votes cancel.  The rows
  * of a sparse table have no error feedback. */
-bool synchronous_raises_vote_rate(const recipe *r, bool is_transformer)
+static bool raises_vote_rate(const recipe *r, bool is_transformer)
 {
     return r->has[CAP_annealing] && !is_transformer && !r->has[CAP_sparse_table] &&
            !r->has[CAP_pretrained_weights];
@@ -26,7 +26,7 @@ static double feedback_share(const recipe *r, bool is_transformer, double width)
 {
     const double length = r->has[CAP_tabular] ? 1 : r->steps / NEEDED_STEPS;
 
-    if (!synchronous_raises_vote_rate(r, is_transformer)) return SIGN_SHARE;
+    if (!raises_vote_rate(r, is_transformer)) return SIGN_SHARE;
     return recipe_clamp(FEEDBACK_SHARE * sqrt(fmin(length, FEEDBACK_MAX_WIDTH / width)),
                         SIGN_SHARE, FEEDBACK_SHARE);
 }

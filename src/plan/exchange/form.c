@@ -7,58 +7,38 @@
 
 #include "plan/exchange/form.h"
 
-#include "base/spec/pairs.h"
 #include "comm/two_level.h"
 #include "parallel/buckets/owner_exchange.h"
 #include "plan/request/names.h"
 
 #include <stdio.h>
-#include <string.h>
 
-/* Without the full plan, a program does not load the options of the run or the state that it continues.
- * It gets a key only if that has the key too. */
-static bool may_set(const recipe *r, const char *name, const char *value)
+static bool may_set(const recipe *r, const char *name)
 {
     const settings *s = r->settings;
-    const char *stored = r->facts->stored_exchange, *complete = s->complete_specs;
+    const char *complete = s->complete_specs;
 
-    if ((s->resume.is_resumed && tally_settings_stored(s, "exchange")) ||
-        recipe_given(r, name).at ||
-        (complete && plan_is_given(s, "exchange") &&
-         tally_config_field_is_of(name, complete)))
-        return false;
-    if (tally_spec_member(&tally_exchange_family, stored) !=
-        plan_choice(r, "exchange")->member)
-        return true;
-    const tally_substring old = tally_spec_value(NULL, stored, strchr(name, '.') + 1);
-
-    return old.at && (!value || tally_substring_is(old, value));
+    return !(s->resume.is_resumed && tally_settings_stored(s, "exchange")) &&
+           !recipe_given(r, name).at &&
+           !(complete && plan_is_given(s, "exchange") &&
+             tally_config_field_is_of(name, complete));
 }
 
 /* Unlike the recipe's keys, these also complete an exchange that a program has named. */
 static void set_key(recipe *r, const char *name, const char *value, const char *reason)
 {
-    if (may_set(r, name, value)) recipe_store(r, name, value, reason);
+    if (may_set(r, name)) recipe_store(r, name, value, reason);
 }
 
 /* ---- the vote ---- */
 
-static bool optimizer_takes_bits(const recipe *r)
+/* Signum and signSGD name the papers' methods, as do the keys of Distributed Lion and of no momentum. */
+static bool names_method(const recipe *r)
 {
     const tally_rule_ops *optimizer = (const void *)plan_choice(r, "rule")->member;
 
-    return optimizer && optimizer->takes_bits;
-}
-
-/* Signum and signSGD name the papers' methods, as do the keys of Distributed Lion and of no momentum.
- * Without the strategy, only an open optimizer has the default vote. */
-static bool names_method(const recipe *r)
-{
-    const settings *s = r->settings;
-
-    if (!plan_strategy_has(s, "adapted_vote") && plan_is_given(s, "rule")) return true;
-    return optimizer_takes_bits(r) &&
-           (plan_is_given(s, "rule") || recipe_uses(r, "rule.beta2") ||
+    return optimizer && optimizer->takes_bits &&
+           (plan_is_given(r->settings, "rule") || recipe_uses(r, "rule.beta2") ||
             !(recipe_number(r, "rule.beta") > 0));
 }
 
@@ -67,17 +47,6 @@ static bool is_plain_vote(const recipe *r)
 {
     return r->has[CAP_optional_feedback] && r->has[CAP_synchronous] &&
            !recipe_uses(r, "exchange.weights mix task");
-}
-
-static double vote_size(const recipe *r)
-{
-    if (r->has[CAP_worker_momentum] || r->has[CAP_orthogonal_updates])
-        return MOMENTUM_VOTE_SIZE;
-    if (!r->has[CAP_sign_updates]) return GRADIENT_VOTE_SIZE;
-    return r->settings->mode != PLAN_FIXED &&
-                   synchronous_raises_vote_rate(r, r->facts->model.is_transformer)
-               ? DERIVED_VOTE_SIZE
-               : MOMENTUM_VOTE_SIZE;
 }
 
 /* The models' own keys abstain on zeros, which takes a second bit.  With error feedback, every other
@@ -100,10 +69,9 @@ void plan_choose_vote(recipe *r)
 {
     char size[16];
 
-    if (r->status || !is_plain_vote(r) || names_method(r) ||
-        !may_set(r, "exchange.feedback", NULL))
+    if (!is_plain_vote(r) || names_method(r) || !may_set(r, "exchange.feedback"))
         return;
-    snprintf(size, sizeof size, "%g", vote_size(r));
+    snprintf(size, sizeof size, "%g", VOTE_SIZE);
     recipe_store(r, "exchange.feedback", size,
                  "error feedback keeps what few voters have seen");
     choose_one_bit(r);
@@ -131,7 +99,7 @@ bool plan_promises_equal_bits(const recipe *r)
 static bool suits_two_levels(const recipe *r)
 {
     if (plan_promises_equal_bits(r)) return false;
-    if (is_plain_vote(r)) return !names_method(r) || !optimizer_takes_bits(r);
+    if (is_plain_vote(r)) return !names_method(r);
     return r->has[CAP_synchronous] && r->has[CAP_optional_levels] &&
            (r->has[CAP_encoded_messages] || recipe_uses(r, "zero groups")) &&
            !needs_each_rank(r) && !r->has[CAP_optional_feedback];
@@ -139,8 +107,8 @@ static bool suits_two_levels(const recipe *r)
 
 double plan_count_senders(const recipe *r)
 {
-    const bool sums = r->has[CAP_host_sums] ||
-                      (suits_two_levels(r) && may_set(r, "exchange.levels", "2"));
+    const bool sums =
+        r->has[CAP_host_sums] || (suits_two_levels(r) && may_set(r, "exchange.levels"));
 
     return sums && two_level_applies(r->facts->ranks, r->facts->hosts) ? r->hosts
                                                                        : r->workers;
@@ -189,25 +157,4 @@ void plan_choose_exchange(recipe *r)
     choose_replies(r);
     if (r->facts->rows > 0 ? plan_chooses_messages(r) : r->weights > 0)
         synchronous_choose_buckets(r);
-}
-
-/* A state does not depend on the levels of a compressor, so earlier releases chose them anew. */
-tally_status plan_program_exchange(settings *run, int ranks, int hosts, size_t weights,
-                                   const char *stored)
-{
-    plan_facts facts = {.ranks = ranks,
-                        .hosts = hosts,
-                        .workers = ranks,
-                        .model.weights = (double)weights};
-
-    if (stored)
-        snprintf(facts.stored_exchange, sizeof facts.stored_exchange, "%s%s", stored,
-                 tally_spec_provides(&tally_exchange_family, stored, "optional_replies")
-                     ? ",levels=2"
-                     : "");
-    recipe r = recipe_of(run, &facts);
-
-    plan_choose_vote(&r);
-    plan_choose_exchange(&r);
-    return r.status;
 }

@@ -18,9 +18,4 @@ bool plan_promises_equal_bits(const recipe *r);
 /* The number of vectors that the exchange combines: those of the hosts, or of the workers. */
 double plan_count_senders(const recipe *r);
 
-/* Both choices, for the resolved options of a program with its own loop.  stored: the exchange of a
- * state that the program restores, or NULL. */
-tally_status plan_program_exchange(settings *run, int ranks, int hosts, size_t weights,
-                                   const char *stored);
-
 #endif

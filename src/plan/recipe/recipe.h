@@ -194,9 +194,6 @@ void compression_choose_block(recipe *r);
 
 bool synchronous_has_vote_feedback(const recipe *r);
 
-/* Whether such a vote may get nearly the learning rate of Adam. */
-bool synchronous_raises_vote_rate(const recipe *r, bool is_transformer);
-
 /* growth: the steps of one rank whose work a step does.  width: of the hidden layers; 1 if there are none. */
 void synchronous_adapt_to_signs(recipe *r, double growth, bool is_transformer,
                                 double width);

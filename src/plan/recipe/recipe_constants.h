@@ -211,10 +211,9 @@ static const double SIGN_SHARE = 0.3;
 /* Adam's steps shrink in a long run, so the share falls as a scale / sqrt(steps), down to a limit. */
 static const double SIGN_SHARE_SCALE = 10, SIGN_MIN_SHARE = 0.1;
 
-/* The key `feedback` of a vote on momentum, and of one on gradients, which are larger by their noise. */
-static const double MOMENTUM_VOTE_SIZE = 1.4, GRADIENT_VOTE_SIZE = 0.8;
-/* Larger votes follow the mean more closely, but cancel more often, which only a derived rate makes up for. */
-static const double DERIVED_VOTE_SIZE = 2;
+/* The key `feedback` of a vote, on momentum or on gradients.  Larger votes follow the mean more closely,
+ * but cancel more often, which shortens the steps. */
+static const double VOTE_SIZE = 1.4;
 /* A voter should see an average class once in so many steps, at up to this multiple of the critical batch size. */
 static const double VOTER_STEPS_PER_CLASS = 32, VOTER_MAX_GROWTH = 2;
 /* From so many steps, the usual momentum gains more by smoothing the votes than it loses by its delay. */

@@ -168,6 +168,50 @@ Test(dist_optimizer, resumes_bit_for_bit)
             tally_launch("sim:ranks=3", resume_in_a_round, (void *)synchronous[i]));
 }
 
+/* The options with which a state is saved, and those of a program that leaves some of them open. */
+static const options resumed[][2] = {
+    {{"compression", "sign:block=192", "optimizer", "adamw:beta1=0.6"},
+     {"compression", "sign", "optimizer", "adamw"}                                          },
+    {{"exchange", "vote:feedback=0", "optimizer", "adamw"},             {"exchange", "vote"}},
+    {{"strategy", "diloco", "mix.every", "4", "optimizer", "sgd"},
+     {"strategy", "diloco"}                                                                 },
+};
+
+static tally_status resume_with_stored_options(tally_comm *c, void *context)
+{
+    const options *how = context;
+    tally_real expected[LENGTH], w[LENGTH], ignored[LENGTH];
+    tally_dist_optimizer *o;
+    void *bytes;
+    size_t size;
+
+    expect_ok(train(c, how[0], STEPS, expected));
+    expect_ok(open_optimizer(&o, c, how[0], w));
+    expect_ok(take_steps(o, c->rank, 7, w));
+    expect_ok(tally_dist_optimizer_save(o, &bytes, &size));
+    tally_dist_optimizer_close(o);
+    expect_ok(
+        open_optimizer(&o, c, (options){"compression", "sign:block=64"}, ignored));
+    expect_fail(tally_dist_optimizer_restore(o, bytes, size), MISMATCH,
+                "was saved with");
+    tally_dist_optimizer_close(o);
+    expect_ok(open_optimizer(&o, c, how[1], ignored));
+    expect_ok(tally_dist_optimizer_restore(o, bytes, size));
+    expect_ok(take_steps(o, c->rank, STEPS - 7, w));
+    expect_ok(tally_dist_optimizer_finish(o, w));
+    cr_assert(le(dbl, distance(w, expected), 0), "%s", how[0][1]);
+    tally_dist_optimizer_close(o);
+    free(bytes);
+    return TALLY_OK;
+}
+
+Test(dist_optimizer, resumes_with_its_stored_options)
+{
+    for (size_t i = 0; i < sizeof resumed / sizeof *resumed; i++)
+        expect_ok(tally_launch("sim:ranks=3", resume_with_stored_options,
+                               (void *)resumed[i]));
+}
+
 /* ---- the parameter server ---- */
 
 static tally_status push_uneven_counts(tally_comm *c, void *context)
@@ -293,32 +337,52 @@ Test(dist_optimizer, async_has_adamw_unless_the_program_places_the_servers)
     tally_dist_optimizer_close(o);
 }
 
-static void count_sgd_warning(void *count, const char *message)
+Test(dist_optimizer, only_plain_gradients_default_to_sgd)
 {
-    *(int *)count += strstr(message, "plain SGD") != NULL;
+    static const char *const rows[][3] = {
+        {"strategy",    "allreduce",  "sgd"   },
+        {"strategy",    "powersgd",   "sgd"   },
+        {"compression", "sign",       "sgd"   },
+        {"mix",         "outer",      "sgd"   },
+        {"strategy",    "diloco",     "adamw" },
+        {"strategy",    "sparseloco", "adamw" },
+        {"strategy",    "vote",       "signum"},
+        {"exchange",    "vote",       "signum"},
+    };
+
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        tally_dist_optimizer *o;
+
+        expect_ok(tally_dist_optimizer_new(&o));
+        expect_ok(tally_dist_optimizer_set(o, rows[i][0], rows[i][1]));
+        expect_option(o, "optimizer", rows[i][2]);
+        tally_dist_optimizer_close(o);
+    }
 }
 
-static tally_status open_sparseloco(tally_comm *c, void *optimizer)
+static bool has_feedback(const char *exchange, const char *optimizer)
 {
-    tally_real w[LENGTH] = {0};
     tally_dist_optimizer *o;
-    int warnings = 0;
+    const char *value;
 
     expect_ok(tally_dist_optimizer_new(&o));
-    expect_ok(tally_dist_optimizer_set(o, "strategy", "sparseloco"));
+    expect_ok(tally_dist_optimizer_set(o, "exchange", exchange));
     if (optimizer) expect_ok(tally_dist_optimizer_set(o, "optimizer", optimizer));
-    expect_ok(tally_dist_optimizer_add(o, "w", TALLY_WEIGHT, 1, &length));
-    tally_dist_optimizer_watch(o, count_sgd_warning, &warnings);
-    expect_ok(tally_dist_optimizer_open(o, c, w));
+    expect_ok(tally_dist_optimizer_get(o, "exchange", &value));
+    const char *key = strstr(value, "feedback=");
+    const bool has = key && strtod(key + strlen("feedback="), NULL) > 0;
+
     tally_dist_optimizer_close(o);
-    cr_assert(eq(int, warnings, !optimizer));
-    return TALLY_OK;
+    return has;
 }
 
-Test(dist_optimizer, warns_of_local_steps_without_an_optimizer)
+Test(dist_optimizer, a_vote_has_error_feedback_unless_it_is_the_papers)
 {
-    expect_ok(tally_launch("self", open_sparseloco, NULL));
-    expect_ok(tally_launch("self", open_sparseloco, (char[]){"sgd"}));
+    cr_expect(has_feedback("vote", NULL));
+    cr_expect(has_feedback("vote", "adamw"));
+    cr_expect(has_feedback("vote", "sgd"));
+    cr_expect(not(has_feedback("vote", "signum")));
+    cr_expect(not(has_feedback("vote:feedback=0", NULL)));
 }
 
 Test(dist_optimizer, gives_the_options_of_a_preset)
@@ -376,7 +440,7 @@ static tally_status merge_twice(tally_comm *c, void *context)
     (void)context;
     expect_ok(tally_dist_optimizer_new(&o));
     expect_ok(tally_dist_optimizer_set(o, "strategy", "diloco"));
-    expect_ok(tally_dist_optimizer_set(o, "mix.last", "average"));
+    expect_ok(tally_dist_optimizer_set(o, "optimizer", "sgd"));
     expect_ok(tally_dist_optimizer_add(o, "w", TALLY_WEIGHT, 1, &length));
     expect_ok(tally_dist_optimizer_open(o, c, w));
     for (int merges = 1; merges <= 2; merges++) {

@@ -34,13 +34,13 @@ resolves 16 "batch-size=6 epochs=10" "${mlp[@]}"
 resolves 32 "batch-size=4 epochs=11" "${mlp[@]}"
 grep -q "too small for 32 ranks.*at most 18 ranks" err || fail "no warning on 32 ranks: $(cat err)"
 resolves 4 "optimizer=signum.* schedule=cosine.* lr=0.006" "${mlp[@]}" --strategy vote --optimizer signum
-resolves 4 "optimizer=signum.* exchange=vote.*feedback=2,levels=2 lr=0.0099" "${mlp[@]}" --strategy vote
+resolves 4 "optimizer=signum.* exchange=vote.*feedback=1.4,levels=2 lr=0.0099" "${mlp[@]}" --strategy vote
 for published in --optimizer=signsgd --optimizer.beta2=0.99; do
     resolves 4 "exchange=vote.*weights=none" "${mlp[@]}" --strategy vote "$published"
 done
 resolves 4 "exchange=vote.*weights=2x1x1x1" "${mlp[@]}" --strategy vote --exchange.weights 2x1x1x1
-resolves 4 "exchange=vote.*feedback=2,levels=2" "${mlp[@]}" --strategy vote --comm.node 2
-resolves 4 "exchange=vote.*feedback=2" "${mlp[@]}" --strategy vote --comm.node 2 --reproducible
+resolves 4 "exchange=vote.*feedback=1.4,levels=2" "${mlp[@]}" --strategy vote --comm.node 2
+resolves 4 "exchange=vote.*feedback=1.4" "${mlp[@]}" --strategy vote --comm.node 2 --reproducible
 resolves 5 "optimizer=adamw:beta1=0,.* lr=0.005" "${mlp[@]}" --strategy async --consistency async
 resolves 4 "consistency=lookahead.* optimizer=adamw:beta1=0.97,beta2=0.95.* lr=0.0071 batch-size=24" "${mlp[@]}" --strategy async
 resolves 4 "consistency=lookahead.*" "${mlp[@]}" --strategy async --compression qsgd:norm=inf
