@@ -1,7 +1,11 @@
-/* grid.c — the nearest of m fixed levels, k bits each.
+/* grid.c — the nearest of m levels, k bits each.
  *
  *     level_c = low + c step,   c = 0 .. m-1,   step = (high - low) / (m - 1)
  *     c(x)    = clamp(floor((x - low) / step + 1/2), 0, m - 1)
+ *
+ * Without low, high, set and power, each block of 256 values has its own range: high = -low is its largest
+ * magnitude, and an even m loses one level so that zero is a level.  Two levels are the mean magnitude.  The
+ * message then begins with a float for each block, which a NaN spoils.  The rest describes fixed levels.
  *
  * The set Delta of pdADMM-G-Q (Wang et al., 2021): {-1, 0, ..., 20} is
  * grid:levels=22,low=-1,high=20 and takes 5 bits.  With power=true the step is raised
@@ -34,8 +38,12 @@ static const tally_option options[] = {
                  "bits per value, for 2^bits levels"),
     TALLY_OPTION(COUNT, codec_grid, levels, "0", "[0, 65536]",
                  "number of levels, instead of bits; 0: use bits"),
-    TALLY_OPTION(REAL, codec_grid, low, "-1", "(-inf, inf)", "the lowest level"),
-    TALLY_OPTION(REAL, codec_grid, high, "1", "(-inf, inf)", "the highest level"),
+    TALLY_OPTION(
+        REAL, codec_grid, low, NULL, "(-inf, inf)",
+        "the lowest level; default: measured in each block, or -1 beside high or power"),
+    TALLY_OPTION(
+        REAL, codec_grid, high, NULL, "(-inf, inf)",
+        "the highest level; default: measured in each block, or 1 beside low or power"),
     TALLY_OPTION(FLAG, codec_grid, power, "false", NULL,
                  "round the spacing of the levels up to a power of two"),
     TALLY_OPTION(TEXT, codec_grid, set, NULL, NULL,
@@ -49,7 +57,12 @@ typedef struct levels {
     unsigned bits;
     double low, step;
     double *listed; /* follows this struct; NULL: even */
+    bool is_measured;
 } levels;
+
+enum { BLOCK = 256 };
+
+_Static_assert(BLOCK % 8 == 0, "the codes of a block fill whole bytes");
 
 /* ---- which levels ---- */
 
@@ -103,6 +116,7 @@ static void raise_to_power(levels *l, double low, double high)
 static tally_status open(tally_codec *k)
 {
     const codec_grid *o = k->options;
+    const double low = isnan(o->low) ? -1 : o->low, high = isnan(o->high) ? 1 : o->high;
     const size_t listed = o->set ? strlen(o->set) : 0;
 
     TALLY_TRY(tally_codec_allocate(k, sizeof(levels) + listed * sizeof(double)));
@@ -112,35 +126,69 @@ static tally_status open(tally_codec *k)
         TALLY_TRY(list_levels(l, o->set));
     } else {
         l->count = o->levels ? (size_t)o->levels : (size_t)1 << o->bits;
-        if (!(o->low < o->high))
+        if (!(low < high))
             return TALLY_FAIL(OPTION, "compressor grid: low=%g is not below high=%g",
-                              o->low, o->high);
+                              low, high);
     }
     if (l->count < 2 || l->count > 65536)
         return TALLY_FAIL(OPTION, "compressor grid: %zu levels, expected 2 to 65536",
                           l->count);
     l->bits = tally_packed_bits(l->count);
-    l->low = o->low;
-    l->step = (o->high - o->low) / (double)(l->count - 1);
+    l->low = low;
+    l->step = (high - low) / (double)(l->count - 1);
     if (!o->set && !(isfinite(l->step) && l->low + l->step > l->low))
         return TALLY_FAIL(OPTION,
                           "compressor grid: %zu levels do not fit between %g and %g",
-                          l->count, o->low, o->high);
-    if (o->power) raise_to_power(l, o->low, o->high);
+                          l->count, low, high);
+    if (o->power) raise_to_power(l, low, high);
+    l->is_measured = isnan(o->low) && isnan(o->high) && !o->set && !o->power;
+    if (l->is_measured && l->count > 2) l->count -= 1 - l->count % 2;
     return TALLY_OK;
+}
+
+static size_t count_ranges(const levels *l, size_t count)
+{
+    return l->is_measured ? (count - 1) / BLOCK + 1 : 0;
 }
 
 static size_t bound(const tally_codec *k, size_t count)
 {
     const levels *l = k->inner;
 
-    return tally_packed_bytes(count, l->bits);
+    return count_ranges(l, count) * sizeof(float) + tally_packed_bytes(count, l->bits);
 }
 
+/* With a level at zero, an error is at most the value and at most half a step. */
 static double distortion(const tally_codec *k, size_t count)
 {
-    (void)k, (void)count;
-    return (double)INFINITY;
+    const levels *l = k->inner;
+    const double n = fmin((double)count, BLOCK), steps = (double)(l->count - 1);
+
+    if (!l->is_measured) return (double)INFINITY;
+    return fmin(1 - 1 / n, n / (steps * steps)) + 1e-6;
+}
+
+static float measure_range(const levels *l, const tally_real *v, size_t n)
+{
+    double sum = 0, max = 0;
+
+    for (size_t i = 0; i < n; i++) {
+        sum += fabs((double)v[i]);
+        max = fabs((double)v[i]) > max ? fabs((double)v[i]) : max;
+    }
+    return (float)(l->count == 2 || isnan(sum) ? sum / (double)n : max);
+}
+
+/* The levels of the block that begins with value `at`. */
+static levels levels_of(const tally_codec *k, const float *ranges, size_t at)
+{
+    levels l = *(const levels *)k->inner;
+    const double half = (double)(l.count - 1) / 2;
+
+    if (!l.is_measured) return l;
+    l.step = (double)ranges[at / BLOCK] / half;
+    l.low = -half * l.step;
+    return l;
 }
 
 /* ---- values and codes ---- */
@@ -199,13 +247,17 @@ static void values_of(const levels *l, const uint16_t *code, size_t n, tally_rea
 
 static tally_status encode_chunk(const tally_coding *c, size_t at, size_t n)
 {
-    const levels *l = c->k->inner;
+    const levels *all = c->k->inner;
     const tally_real *v = c->from;
-    unsigned char *to = c->to;
-    uint16_t code[TALLY_CHUNK];
+    float *ranges = c->to;
+    unsigned char *to = (unsigned char *)(ranges + count_ranges(all, c->piece.count));
+    uint16_t code[BLOCK];
 
-    codes_of(l, v + at, n, code);
-    tally_pack_codes(code, n, l->bits, to + tally_packed_bytes(at, l->bits));
+    if (all->is_measured) ranges[at / BLOCK] = measure_range(all, v + at, n);
+    const levels l = levels_of(c->k, ranges, at);
+
+    codes_of(&l, v + at, n, code);
+    tally_pack_codes(code, n, l.bits, to + tally_packed_bytes(at, l.bits));
     return TALLY_OK;
 }
 
@@ -215,15 +267,17 @@ static tally_status encode(tally_codec *k, tally_piece piece, const tally_real *
     const tally_coding c = {k, piece, v, bytes};
 
     *size = bound(k, piece.count);
-    return tally_codec_each(&c, TALLY_CHUNK, encode_chunk);
+    return tally_codec_each(&c, BLOCK, encode_chunk);
 }
 
 static tally_status decode_chunk(const tally_coding *c, size_t at, size_t n)
 {
-    const levels *l = c->k->inner;
-    const unsigned char *from = c->from;
+    const float *ranges = c->from;
+    const levels own = levels_of(c->k, ranges, at), *l = &own;
+    const unsigned char *from =
+        (const unsigned char *)(ranges + count_ranges(l, c->piece.count));
     tally_real *v = c->to;
-    uint16_t code[TALLY_CHUNK];
+    uint16_t code[BLOCK];
 
     tally_unpack_codes(from + tally_packed_bytes(at, l->bits), n, l->bits, code);
     size_t bad = tally_code_beyond(code, n, (unsigned)l->count - 1);
@@ -240,21 +294,25 @@ static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
                            size_t size, tally_real *v)
 {
     const tally_coding c = {k, piece, bytes, v};
+    const levels *l = k->inner;
+    const size_t blocks = count_ranges(l, piece.count);
+    const float *ranges = bytes;
 
     (void)size;
-    TALLY_TRY(tally_codec_each(&c, TALLY_CHUNK, decode_chunk));
-    return tally_codec_check_padding(k, bytes, piece.count,
-                                     ((const levels *)k->inner)->bits);
+    for (size_t b = 0; b < blocks; b++)
+        TALLY_TRY(tally_codec_check_scale(k, b, (double)ranges[b]));
+    TALLY_TRY(tally_codec_each(&c, BLOCK, decode_chunk));
+    return tally_codec_check_padding(k, (const void *)(ranges + blocks), piece.count,
+                                     l->bits);
 }
 
 const tally_codec_ops tally_codec_grid = {
     .about = {.name = "grid",
-              .brief =
-                  "quantization to the nearest fixed level, 1 to 16 bits per value", .paper = "Wang et al. 2021 (pdADMM-G-Q), arXiv:2105.09837",
+              .brief = "quantization to the nearest level, 1 to 16 bits per value",
+              .paper = "Wang et al. 2021 (pdADMM-G-Q), arXiv:2105.09837",
               .options = options,
-              .options_size = sizeof(codec_grid),
-              .brings = "if !bits=12|13|14|15|16 provides high_distortion"},
-    .bytes = "ceil(n ceil(log2 levels) / 8)",
+              .options_size = sizeof(codec_grid)},
+    .bytes = "ceil(n ceil(log2 levels) / 8), and 4 ceil(n / 256) for a measured range",
     .biased = true,
     .open = open,
     .bound = bound,

@@ -7,7 +7,8 @@
  * Wen, Xu, Yan, Wu, Wang, Chen, Li, TernGrad: Ternary Gradients to Reduce Communication
  * in Distributed Deep Learning, 2017, arXiv:1705.07878, equations 1 to 4 and 15; there
  * a block is a layer and sigma is taken about the mean.  Unbiased when clip=0; clipping
- * biases what it cuts.  NaN becomes 0 and spoils s.
+ * biases what it cuts, which is all of the gradient of a rare class or token.  Short blocks limit
+ * the variance instead.  NaN becomes 0 and spoils s.
  *
  * Message: a float s for each block, then bytes of five trits, the first lowest:
  * t0 + 3 t1 + 9 t2 + 27 t3 + 81 t4 < 243, trit 0 = nothing, 1 = s, 2 = -s.
@@ -27,9 +28,10 @@ typedef struct codec_ternary {
 } codec_ternary;
 
 static const tally_option options[] = {
-    TALLY_OPTION(REAL, codec_ternary, clip, "2.5", "[0, inf)",
-                 "clip values to this many standard deviations; 0: no clipping"),
-    TALLY_OPTION(COUNT, codec_ternary, block, "1024", "[1, 1e12]",
+    TALLY_OPTION(
+        REAL, codec_ternary, clip, "0", "[0, inf)",
+        "clip values to this many standard deviations; 0: no clipping; the paper has 2.5"),
+    TALLY_OPTION(COUNT, codec_ternary, block, "64", "[1, 1e12]",
                  "number of values that share a scale"),
     TALLY_END,
 };
@@ -219,7 +221,7 @@ const tally_codec_ops tally_codec_ternary = {
                   "TernGrad: stochastic rounding to -s, 0 or s, five values per byte", .paper = "Wen et al. 2017 (TernGrad), arXiv:1705.07878",
               .options = options,
               .options_size = sizeof(codec_ternary),
-              .brings = "provides high_distortion"},
+              .brings = "if !clip=0 provides high_distortion"},
     .bytes = "4 ceil(n / block) + ceil(n / 5)",
     .biased = true,
     .open = open,

@@ -182,8 +182,9 @@ static void of_distortion(parts *p, const tally_codec_ops *ops)
 
     if (tally_spec_print(&ops->about, p->keys, spec, sizeof spec)) return;
     const codec_summary c = codec_summarize(spec);
-    const bool is_low = tally_provides(&ops->about, p->keys, "low_distortion") ||
-                        (!is_built_in && c.distortion <= 0x1p-5);
+    const bool is_low =
+        tally_provides(&ops->about, p->keys, "low_distortion") ||
+        ((!is_built_in || (c.is_biased && !c.is_lossless)) && c.distortion <= 0x1p-5);
 
     add(p, is_low, "provides low_distortion");
     add(p, !is_built_in && c.distortion <= 0x1p-14 && !ops->summable && c.bytes <= 2,

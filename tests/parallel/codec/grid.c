@@ -56,6 +56,33 @@ Test(grid, takes_the_nearest_level)
     check_nearest("grid:set=-1x0x0.5x4", (const double[]){-1, 0, 0.5, 4}, 4);
 }
 
+/* Each block of 256 values is a thousandth of the one before. */
+Test(grid, measures_its_range_and_keeps_zeros)
+{
+    enum { COUNT = 700 };
+
+    static tally_real v[COUNT], back[COUNT];
+    static uint64_t room[COUNT];
+    double max[3] = {0};
+    tally_codec k;
+
+    open_grid(&k, "grid");
+    cr_assert(eq(sz, tally_codec_bound(&k, COUNT), 3 * 4 + COUNT));
+    for (size_t i = 0; i < COUNT; i++) {
+        const size_t block = i / 256;
+
+        back[i] = v[i] =
+            i % 5 ? codec_value(1, i) * (tally_real)pow(1e-3, (double)block) : 0;
+        max[block] = fmax(max[block], fabs((double)v[i]));
+    }
+    expect_ok(tally_codec_round(&k, (tally_piece){.count = COUNT}, back, room));
+    for (size_t i = 0; i < COUNT; i++)
+        cr_assert(le(dbl, fabs((double)(back[i] - v[i])),
+                     i % 5 ? 1.001 * max[i / 256] / 254 : 0),
+                  "value %zu", i);
+    tally_codec_close(&k);
+}
+
 /* 100 levels from -1 to 2: their step is no float, but they come back the same. */
 Test(grid, what_lies_on_the_grid_travels_exactly)
 {
@@ -90,7 +117,7 @@ Test(grid, bytes_are_packed_bits)
     cr_assert(eq(sz, tally_codec_bound(&k, 8), 5));
     cr_assert(eq(sz, tally_codec_bound(&k, 1001), 626));
     tally_codec_close(&k);
-    open_grid(&k, "grid:bits=1");
+    open_grid(&k, "grid:bits=1,low=-1");
     cr_assert(eq(sz, tally_codec_bound(&k, 65), 9));
     tally_codec_close(&k);
 }

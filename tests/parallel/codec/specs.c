@@ -13,6 +13,7 @@ static const char *const by_hand[] = {
     "grid:bits=1",
     "grid:bits=3",
     "grid:bits=16",
+    "grid:low=-1",
     "grid:levels=22,low=-1,high=20",
     "grid:bits=8,low=-1,high=2.9,power=true",
     "grid:set=-1x0x0.5x4",

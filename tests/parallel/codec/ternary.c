@@ -49,18 +49,18 @@ Test(ternary, comes_up_as_often_as_a_value_is_large)
         v[i] = codec_value(1, i);
         most = fmax(most, fabs((double)v[i]));
     }
-    check("ternary:clip=0", most);
-    check("ternary:clip=2.5", 2.5 * deviation());
+    check("ternary:block=1024", most);
+    check("ternary:clip=2.5,block=1024", 2.5 * deviation());
 }
 
 Test(ternary, clipping_makes_it_biased)
 {
     tally_codec k;
 
-    expect_ok(tally_codec_open(&k, "ternary", 1, 1, 0));
+    expect_ok(tally_codec_open(&k, "ternary:clip=2.5", 1, 1, 0));
     cr_assert(k.biased);
     tally_codec_close(&k);
-    expect_ok(tally_codec_open(&k, "ternary:clip=0", 1, 1, 0));
+    expect_ok(tally_codec_open(&k, "ternary", 1, 1, 0));
     cr_assert(not(k.biased));
     tally_codec_close(&k);
 }

@@ -89,7 +89,8 @@ class Methods(unittest.TestCase):
     def test_lossy_methods_learn_a_language_as_all_reduce_does(self):
         job = "--data book.txt --model transformer:layers=1,heads=1,width=16,block=8 --epochs 5 --hosts 4"
         exact = train(job)["test_loss"]
-        for method in "--compression sign", "--compression topk:k=0.02", "--strategy powersgd", "--mix gossip", "--trainer server":
+        for method in (*(f"--compression {name}" for name in ("sign", "topk:k=0.02", "grid", "ternary")),
+                       "--strategy powersgd", "--mix gossip", "--trainer server"):
             run = train(f"{job} {method}")
             self.assertLess(run["test_loss"], 1.08 * exact, method)
             self.assertNotIn("worse model", run["said"], method)
