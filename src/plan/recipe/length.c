@@ -31,7 +31,7 @@ static bool may_overfit(const recipe *r)
 }
 
 /* Returns the rows that are held out; negative if there is no validation set. */
-static double hold_out(recipe *r)
+static double hold_out(recipe *r, const char *reason)
 {
     const plan_facts *f = r->facts;
 
@@ -42,7 +42,7 @@ static double hold_out(recipe *r)
     const double share = recipe_round(recipe_clamp(
         VALIDATION_ROWS / f->rows, MIN_VALIDATION_SHARE, MAX_VALIDATION_SHARE));
 
-    recipe_set(r, "validate", share, "to choose the length of the run");
+    recipe_set(r, "validate", share, "%s", reason);
     return (double)tally_holdout_count(share, (uint64_t)f->rows);
 }
 
@@ -53,12 +53,24 @@ static double short_share(const plan_facts *f)
            CYCLE_DIVISOR;
 }
 
+/* These trainers fit a small table exactly, so its own rows cannot calibrate them.  The penalty in pdADMM's recipe
+ * prevents that, except up to two rows per feature, where even a linear model separates any labels. */
+static bool needs_calibration_rows(const recipe *r)
+{
+    return r->has[CAP_calibration] && r->has[CAP_tabular] &&
+           r->has[CAP_log_likelihood] && !r->settings->resume.is_resumed &&
+           !r->facts->only_evaluates &&
+           r->settings->resolved->recipe != RECIPE_MANUAL &&
+           (!plan_has_admm_recipe(r) || r->facts->rows <= 2 * r->facts->features);
+}
+
 void plan_choose_length(recipe *r)
 {
     const double rows = r->facts->rows;
 
+    if (needs_calibration_rows(r)) hold_out(r, "to calibrate the probabilities");
     if (!is_length_open(r) || 2 * rows > TABLE_MAX_SAMPLES) return;
-    const double held_out = hold_out(r);
+    const double held_out = hold_out(r, "to choose the length of the run");
 
     if (held_out < 0) return;
     const double expected = (double)r->settings->resolved->epochs;

@@ -302,6 +302,7 @@ bool tally_migrate_may_lack(const char *name)
     return strcmp(name, "mix.pulled") == 0 || strcmp(name, "mix.gradients") == 0 ||
            strncmp(name, "mix.final", 9) == 0 || strcmp(name, "trainer.kernel") == 0 ||
            strcmp(name, "trainer.progress") == 0 ||
+           strcmp(name, "trainer.unscaled") == 0 ||
            strncmp(name, "trainer.outer_", 14) == 0;
 }
 

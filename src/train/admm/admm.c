@@ -186,17 +186,30 @@ static tally_status open_solver(admm_driver *l, tally_run *run)
     return admm_fetch_samples(a, share, label);
 }
 
-static void open_evaluator(admm_driver *l)
+static tally_status share_weights(tally_run *run)
 {
-    const admm *a = &l->a;
+    return admm_share_weights(&((admm_driver *)run->held)->a);
+}
+
+/* The methods fit the last layer to their own variables and not to a forward pass, so its outputs need a
+ * calibration even on the training samples. */
+static tally_status open_model(admm_driver *l, tally_run *run)
+{
+    admm *a = &l->a;
+    const size_t slot = a->state->count++;
 
     for (size_t i = 0; i < a->count; i++)
         l->first_layer[a->layers[i].owner + 1] = i + 1;
-    l->evaluator = (stage_evaluator){
-        .comm = a->comm, .net = a->net, .sampler = a->sampler, .w = a->w};
-    l->evaluator.layout =
+    l->model = (stage_model){
+        .evaluator = {.comm = a->comm, .net = a->net, .sampler = a->sampler, .w = a->w},
+        .run = run,
+        .share = share_weights
+    };
+    l->model.evaluator.layout =
         (stage_layout){a->groups, a->comm->size / a->groups, l->first_layer,
                        a->comm->size % a->groups, a->rank_order};
+    a->slots[slot] = (tally_slot){"unscaled", TALLY_SHARED, TALLY_OWN_LENGTH};
+    return stage_model_open_calibration(&l->model, slot);
 }
 
 /* Weights that are drawn, or grow layer by layer, are not those of --start. */
@@ -242,7 +255,7 @@ static tally_status open(tally_run *run)
     TALLY_TRY(check_method(&l->options));
     TALLY_TRY(open_solver(l, run));
     TALLY_TRY(check_start(l, run));
-    open_evaluator(l);
+    TALLY_TRY(open_model(l, run));
     TALLY_TRY(trainer_pace_open(&l->pace));
     l->after_step = run->after_step;
     run->snapshot = admm_snapshot;
@@ -272,7 +285,7 @@ static void close(tally_run *run)
     if (!l) return;
     admm_close_reports(&l->reports);
     tally_fold_close(&l->times);
-    stage_evaluator_close(&l->evaluator);
+    stage_model_close(&l->model);
     admm_close_team(&l->a);
     admm_close(&l->a);
     trainer_pace_close(&l->pace);
@@ -289,7 +302,7 @@ bool admm_is_late(const tally_run *run)
 
 static const char declaration[] =
     "gamlp.init=uniform\n"
-    "provides full_batch resharding recomputable_state\n"
+    "provides calibration full_batch resharding recomputable_state\n"
     "reads loss\n"
     "defines problem seed method\n"
     "if variant=released defines method rho nu\n"

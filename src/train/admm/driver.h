@@ -4,7 +4,7 @@
 #define TALLY_TRAIN_ADMM_DRIVER_H
 
 #include "train/admm/admm.h"
-#include "train/common/stages/evaluate.h"
+#include "train/common/stages/model.h"
 #include "train/pace.h"
 
 /* All of a rank's run; run->held. */
@@ -21,9 +21,8 @@ typedef struct admm_driver {
     bool may_lag;      /* an iteration may be reported after the next */
     double loss;       /* of the network, when it was last measured; NAN: not yet */
     uint64_t max_rows; /* of an evaluation */
-    stage_evaluator evaluator;
+    stage_model model;
     size_t first_layer[ADMM_LAYERS_MOST + 1]; /* of each group */
-    bool has_unshared_updates;
 } admm_driver;
 
 /* For a run whose network is only described: sets the steps, as opening the trainer does.  Local. */

@@ -24,6 +24,8 @@ enum { BLOCK_ROWS = 256 };
 typedef struct pass {
     tally_split split;
     uint64_t max_rows;
+    stage_output_reader *read;
+    void *context;
     int stages, replicas, stage, replica;
     const tally_layer *begin, *end;
 } pass;
@@ -49,6 +51,14 @@ static const tally_layer *dense_layer(const stage_evaluator *e, size_t index)
     for (size_t seen = 0; l < end; l++)
         if (l->span.count > 0 && seen++ == index) break;
     return l;
+}
+
+const tally_layer *stage_last_layer(const stage_evaluator *e)
+{
+    size_t count;
+    const tally_layer *layers = tally_net_layers(e->net, &count);
+
+    return &layers[count - 1];
 }
 
 bool stage_evaluation_needs_weights(const stage_evaluator *e, tally_split split,
@@ -117,9 +127,8 @@ static tally_status await_sent(tally_comm *c, struct stage_rows *m)
     return TALLY_OK;
 }
 
-static tally_status run_pass(stage_evaluator *e, const pass *p, tally_score *score)
+static tally_status run_pass(stage_evaluator *e, const pass *p)
 {
-    const tally_loss *loss = tally_net_loss(e->net);
     const int replicas = p->replicas, replica = p->replica;
     uint64_t rows[BLOCK_ROWS];
     tally_sampler sampler = *e->sampler;
@@ -141,7 +150,7 @@ static tally_status run_pass(stage_evaluator *e, const pass *p, tally_score *sco
         if (p->stage + 1 < p->stages)
             TALLY_TRY(send_outputs(e, p, n, m));
         else
-            loss->ops->score(loss, e->x, m->labels, n, p->end[-1].out, 1, NULL, score);
+            p->read(p->context, e->x, m->labels, n);
     }
     TALLY_TRY(await_sent(e->comm, &e->messages[0]));
     return await_sent(e->comm, &e->messages[1]);
@@ -166,14 +175,17 @@ static tally_status allocate(stage_evaluator *e)
     return tally_arena_check(&e->arena, "the evaluation of %d samples", BLOCK_ROWS);
 }
 
-static tally_status score_own_part(stage_evaluator *e, tally_split split,
-                                   uint64_t max_rows, tally_score *score)
+tally_status stage_read_outputs(stage_evaluator *e, tally_split split,
+                                uint64_t max_rows, stage_output_reader *read,
+                                void *context)
 {
     static const size_t all_layers[] = {0, SIZE_MAX};
+
+    if (!e->x) TALLY_TRY(tally_agree(e->comm, allocate(e)));
     const stage_layout layout = stage_evaluation_needs_weights(e, split, max_rows)
                                     ? (stage_layout){1, e->layout.replicas, all_layers}
                                     : e->layout;
-    pass p = {split, max_rows, layout.stages, layout.replicas};
+    pass p = {split, max_rows, read, context, layout.stages, layout.replicas};
     const int position = tally_nodes_position(e->layout.rank_order, e->comm->rank);
 
     while (first_position(&layout, p.stage + 1) <= position)
@@ -182,7 +194,22 @@ static tally_status score_own_part(stage_evaluator *e, tally_split split,
     if (p.stage >= p.stages || p.replica == p.replicas) return TALLY_OK;
     p.begin = dense_layer(e, layout.first[p.stage]);
     p.end = dense_layer(e, layout.first[p.stage + 1]);
-    return run_pass(e, &p, score);
+    return run_pass(e, &p);
+}
+
+typedef struct own_score {
+    const stage_evaluator *e;
+    tally_score sum;
+} own_score;
+
+static void score_outputs(void *context, const tally_real *outputs,
+                          const int32_t *labels, size_t n)
+{
+    own_score *own = context;
+    const tally_loss *loss = tally_net_loss(own->e->net);
+
+    loss->ops->score(loss, outputs, labels, n, stage_last_layer(own->e)->out, 1, NULL,
+                     &own->sum);
 }
 
 static void add_score(const void *context, void *sum, const void *record)
@@ -194,15 +221,13 @@ static void add_score(const void *context, void *sum, const void *record)
 tally_status stage_evaluate(stage_evaluator *e, tally_split split, uint64_t max_rows,
                             tally_score *score)
 {
-    tally_score mine = {0};
+    own_score own = {e};
 
-    if (!e->scores.sum) {
-        TALLY_TRY(tally_agree(e->comm, allocate(e)));
-        TALLY_TRY(tally_fold_open(&e->scores, e->comm, SCORES_NUMBER, sizeof mine,
+    TALLY_TRY(stage_read_outputs(e, split, max_rows, score_outputs, &own));
+    if (!e->scores.sum)
+        TALLY_TRY(tally_fold_open(&e->scores, e->comm, SCORES_NUMBER, sizeof own.sum,
                                   add_score, NULL));
-    }
-    TALLY_TRY(score_own_part(e, split, max_rows, &mine));
-    TALLY_TRY(tally_fold_start(&e->scores, &mine));
+    TALLY_TRY(tally_fold_start(&e->scores, &own.sum));
     TALLY_TRY(tally_fold_wait(&e->scores));
     *score = *(const tally_score *)e->scores.sum;
     return TALLY_OK;

@@ -39,6 +39,8 @@ typedef struct stage_evaluator {
     tally_record_fold scores;
 } stage_evaluator;
 
+const tally_layer *stage_last_layer(const stage_evaluator *e);
+
 /* Whether the activations of these samples are more bytes between hosts than the weights for all
  * ranks.  The trainer must then share the weights before stage_evaluate.  Local. */
 bool stage_evaluation_needs_weights(const stage_evaluator *e, tally_split split,
@@ -48,6 +50,15 @@ bool stage_evaluation_needs_weights(const stage_evaluator *e, tally_split split,
  * allocates.  Collective. */
 tally_status stage_evaluate(stage_evaluator *e, tally_split split, uint64_t max_rows,
                             tally_score *score);
+
+/* Takes the outputs of the last layer for n samples. */
+typedef void stage_output_reader(void *context, const tally_real *outputs,
+                                 const int32_t *labels, size_t n);
+
+/* The forward pass of stage_evaluate.  Each sample reaches `read` on one rank.  Collective. */
+tally_status stage_read_outputs(stage_evaluator *e, tally_split split,
+                                uint64_t max_rows, stage_output_reader *read,
+                                void *context);
 
 void stage_evaluator_close(stage_evaluator *e);
 

@@ -10,7 +10,7 @@
 #include "comm/collective/blocking.h"
 #include "train/common/learner/learner.h"
 #include "train/common/observer.h"
-#include "train/common/stages/evaluate.h"
+#include "train/common/stages/model.h"
 #include "train/pace.h"
 #include "train/trainer.h"
 
@@ -22,9 +22,8 @@ typedef struct trainer {
     tally_arena arena;
     layerwise_plan plan;
     layerwise_stage stage; /* open during training */
-    stage_evaluator evaluator;
+    stage_model model;
     trainer_pace pace;
-    bool has_unshared_updates;
 } trainer;
 
 static const tally_option options[] = {
@@ -47,6 +46,7 @@ static const tally_option options[] = {
 
 static const tally_slot slots[] = {
     {"in_flight", TALLY_SHARED, TALLY_OWN_LENGTH},
+    {"unscaled",  TALLY_SHARED, TALLY_OWN_LENGTH},
     TALLY_END
 };
 
@@ -59,12 +59,12 @@ static tally_status share(tally_comm *c, int root, tally_real *v, tally_span fir
                            (last.first + last.count - first.first) * sizeof *v);
 }
 
-static tally_status snapshot(tally_run *run)
+static tally_status share_layers(tally_run *run)
 {
     trainer *t = run->held;
     const layerwise_plan *plan = &t->plan;
 
-    for (size_t s = 0; t->has_unshared_updates && s < plan->stages; s++) {
+    for (size_t s = 0; s < plan->stages; s++) {
         const layerwise_layer *first = &plan->layers[plan->first[s]],
                               *last = &plan->layers[plan->first[s + 1] - 1];
         const int root = tally_nodes_rank_at(plan->rank_order, (int)s);
@@ -75,17 +75,17 @@ static tally_status snapshot(tally_run *run)
             TALLY_TRY(
                 share(run->comm, root, t->stage.state, first->state, last->state));
     }
-    t->has_unshared_updates = false;
     return TALLY_OK;
+}
+
+static tally_status snapshot(tally_run *run)
+{
+    return stage_model_snapshot(&((trainer *)run->held)->model);
 }
 
 static tally_status score(tally_run *run, tally_split split, tally_score *sum)
 {
-    trainer *t = run->held;
-
-    if (stage_evaluation_needs_weights(&t->evaluator, split, UINT64_MAX))
-        TALLY_TRY(snapshot(run));
-    return stage_evaluate(&t->evaluator, split, UINT64_MAX, sum);
+    return stage_model_score(&((trainer *)run->held)->model, split, UINT64_MAX, sum);
 }
 
 static tally_status wait_for_all(void *context)
@@ -124,7 +124,7 @@ static tally_status take_step(trainer *t, tally_run *run)
     const double rate = tally_schedule_rate(&run->schedule, run->step);
 
     t->stage.wants_stop |= tally_stop_requested() || run->enough;
-    t->has_unshared_updates = true;
+    stage_model_begin_update(&t->model);
     TALLY_TRY(layerwise_step(&t->stage, run->step, rate));
     trainer_pace_end(&t->pace, c, begin);
     trainer_pace_account(&t->pace, &run->spent);
@@ -178,12 +178,14 @@ static tally_status roles(tally_run *run)
 /* The run's own evaluation, which can also take a subset, needs all weights on every rank. */
 static void choose_evaluation(trainer *t, tally_run *run)
 {
-    t->evaluator = (stage_evaluator){
+    t->model = (stage_model){.run = run, .share = share_layers};
+    t->model.evaluator = (stage_evaluator){
         .comm = run->comm, .net = &run->net, .sampler = &run->sampler, .w = run->w};
-    t->evaluator.layout =
+    t->model.evaluator.layout =
         (stage_layout){(int)t->plan.stages, 1, t->plan.first, 0, t->plan.rank_order};
     if (run->comm->nodes > 1 && run->sampler.validate_count && !run->like &&
-        !stage_evaluation_needs_weights(&t->evaluator, TALLY_VALIDATE, UINT64_MAX))
+        !stage_evaluation_needs_weights(&t->model.evaluator, TALLY_VALIDATE,
+                                        UINT64_MAX))
         run->score = score;
 }
 
@@ -205,6 +207,9 @@ static tally_status open(tally_run *run)
     choose_evaluation(t, run);
     TALLY_TRY(tally_state_open(&run->trainer_state, slots, &run->f->layout));
     TALLY_TRY(tally_state_resize(&run->trainer_state, 0, t->plan.state_length));
+    /* The steps already minimize the loss of the training samples. */
+    if (run->sampler.validate_count)
+        TALLY_TRY(stage_model_open_calibration(&t->model, 1));
     return trainer_pace_open(&t->pace);
 }
 
@@ -213,7 +218,7 @@ static void close(tally_run *run)
     trainer *t = run->held;
 
     if (!t) return;
-    stage_evaluator_close(&t->evaluator);
+    stage_model_close(&t->model);
     trainer_pace_close(&t->pace);
     tally_arena_free(&t->arena);
     free(t);
@@ -221,7 +226,7 @@ static void close(tally_run *run)
 }
 
 static const char declaration[] =
-    "provides proximal_layers layer_stages\n"
+    "provides calibration proximal_layers layer_stages\n"
     "reads balance pipeline_shares\n"
     "reads loss class_weights rate schedule warmup batch global_batch epochs sampling\n"
     "defines method batch global_batch\n"
