@@ -50,6 +50,7 @@ typedef struct plan_facts {
     order_facts order;
     uint64_t max_micro_batch; /* that fits the memory of every rank; 0: any */
     int ranks, hosts;
+    int host_divisor; /* the greatest common one of the hosts' ranks; 0: they are equal */
     int workers; /* the ranks that take a batch; a parameter server counts its own */
     bool only_evaluates, has_validation_files;
     bool survives; /* the launcher lets the job continue without lost ranks */

@@ -42,6 +42,7 @@ static tally_status choose_numbers(recipe *r)
 {
     sparse_choose_model(r);
     plan_choose_vote(r);
+    gossip_choose_groups(r);
     TALLY_TRY(plan_choose_batch(r));
     if (!(r->facts->rows > 0)) {
         objective_choose_numbers(r);

@@ -1,5 +1,6 @@
 /* local.c — how local steps and gossip correct the recipe of all-reduce. */
 
+#include "plan/exchange/form.h"
 #include "plan/recipe/recipe.h"
 
 #include <math.h>
@@ -11,16 +12,39 @@ batch_correction local_correct_batch(const recipe *r)
                               MIN_LOCAL_STEPS};
 }
 
+static bool is_gossip(const recipe *r)
+{
+    return r->has[CAP_local_steps] && !r->has[CAP_averaged_rounds] &&
+           plan_choice(r, "groups")->read;
+}
+
+/* Groups have one size.  An edge list and an attack name ranks. */
+void gossip_choose_groups(recipe *r)
+{
+    const plan_facts *f = r->facts;
+    const int size = f->host_divisor ? f->host_divisor
+                                     : f->ranks / (f->hosts > 1 ? f->hosts : f->ranks);
+
+    if (!is_gossip(r) || size < 2 || f->ranks % size ||
+        r->has[CAP_compares_gradients] || plan_promises_equal_bits(r) ||
+        recipe_uses(r, "mix.file attack pipeline"))
+        return;
+    recipe_set_count(r, "groups", (double)f->ranks / size,
+                     "the ranks of a host average first");
+}
+
 /* Each worker's Adam divides by the noise of its own small batch, so the mean of their steps is shorter
  * than all-reduce's step, most of all for a token that few of them see.  Gossip averages after each
  * step, and tolerates a rate that makes up for this.  Rounds leave it to the outer optimizer. */
 void local_correct_optimizer(recipe *r)
 {
-    const double shortening = sqrt(fmin(r->workers, MAX_AVERAGED_WORKERS));
+    const double groups = (double)r->settings->resolved->groups,
+                 workers = groups > 0 && is_gossip(r) ? groups : r->workers;
+    const double shortening = sqrt(fmin(workers, MAX_AVERAGED_WORKERS));
     const bool averages_each_step =
         !r->has[CAP_averaged_rounds] && !r->has[CAP_federated_rounds];
 
-    if (r->workers < 2 || r->has[CAP_sign_updates] || r->has[CAP_orthogonal_updates])
+    if (workers < 2 || r->has[CAP_sign_updates] || r->has[CAP_orthogonal_updates])
         return;
     if (recipe_number(r, "rule.beta2") <= SHORT_BETA2 &&
         (!r->learns_attention || (averages_each_step && r->steps < AMPLE_STEPS)))

@@ -101,7 +101,8 @@ static bool suits_two_levels(const recipe *r)
     if (plan_promises_equal_bits(r)) return false;
     if (is_plain_vote(r)) return !names_method(r);
     return r->has[CAP_synchronous] && r->has[CAP_optional_levels] &&
-           (r->has[CAP_encoded_messages] || recipe_uses(r, "zero groups")) &&
+           (r->has[CAP_encoded_messages] || recipe_uses(r, "zero") ||
+            (recipe_uses(r, "groups") && r->has[CAP_averaged_rounds])) &&
            !needs_each_rank(r) && !r->has[CAP_optional_feedback];
 }
 

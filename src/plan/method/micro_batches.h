@@ -36,7 +36,7 @@ typedef struct resumed_batch {
     bool has_chosen_servers;
     bool is_refitted; /* the options may have been fitted to other ranks already */
     bool gives_batch, gives_accumulate;
-    bool has_derived_bucket; /* which other ranks derive again */
+    bool has_derived_bucket, has_derived_groups; /* which other ranks derive again */
 } resumed_batch;
 
 /* Fills in what the description of a run has stored. */

@@ -213,6 +213,9 @@ void server_correct_optimizer(recipe *r);
 batch_correction local_correct_batch(const recipe *r);
 void local_correct_optimizer(recipe *r);
 
+/* Gossip runs between hosts: chooses --groups, before the learning rate. */
+void gossip_choose_groups(recipe *r);
+
 void rounds_choose_keys(recipe *r);
 
 /* preset: the steps of a round in the strategy. */

@@ -282,7 +282,7 @@ tally_status method_change(const resumed_request *r, const char *folder)
         {strategy, "trainer consistency mix outer groups exchange", "codec rule rate clip bucket"},
         {changes(&w, "trainer"), "trainer consistency", "exchange codec mix outer rule rate"},
         {changes(&w, "consistency"), "consistency", "rule rate"},
-        {changes(&w, "mix"), "mix outer", "rule rate"},
+        {changes(&w, "mix"), "mix outer", "groups rule rate"},
         {changes(&w, "exchange"), "exchange", "codec bucket"},
         {changes(&w, "exchange") && !can_compress(new_member(&w, "exchange")), "codec", ""},
         {codec || changes(&w, "aggregate"), "", "exchange bucket"},

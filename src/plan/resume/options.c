@@ -425,6 +425,14 @@ bool request_overrides(const settings *request, const char *name)
     return x && x->origin > TALLY_FROM_MANIFEST;
 }
 
+static bool was_derived(const settings *request, const json_t *description,
+                        const char *option)
+{
+    return stored_flags(description) &&
+           !json_object_get(stored_flags(description), option) &&
+           !request_overrides(request, option);
+}
+
 void request_read_stored_batch(const settings *request, const json_t *description,
                                resumed_batch *stored)
 {
@@ -432,10 +440,8 @@ void request_read_stored_batch(const settings *request, const json_t *descriptio
         (resumed_batch){.gives_batch = request_overrides(request, "batch"),
                         .gives_accumulate = request_overrides(request, "accumulate")};
     tally_micro_batches_read(stored, description);
-    stored->has_derived_bucket =
-        stored_flags(description) &&
-        !json_object_get(stored_flags(description), "bucket") &&
-        !request_overrides(request, "bucket");
+    stored->has_derived_bucket = was_derived(request, description, "bucket");
+    stored->has_derived_groups = was_derived(request, description, "groups");
     if (!tally_settings_stored(request, "trainer"))
         stored->has_idle_ranks = stored->has_chosen_servers = false;
     if (request_overrides(request, "trainer") ||
@@ -451,9 +457,10 @@ tally_status request_fit_stored_batch(const settings *request,
     const uint64_t servers = stored->replicas - stored->workers;
     char count[24], trainer[48];
 
-    if (stored->has_derived_bucket &&
-        stored->replicas * stored->stages != (uint64_t)ranks)
-        remove_settings(run, "bucket");
+    if (stored->replicas * stored->stages != (uint64_t)ranks) {
+        if (stored->has_derived_bucket) remove_settings(run, "bucket");
+        if (stored->has_derived_groups) remove_settings(run, "groups");
+    }
     /* Dedicated servers keep their share of fewer ranks. */
     if (stored->has_chosen_servers && servers > 1 &&
         (uint64_t)ranks < stored->replicas) {

@@ -16,7 +16,6 @@
 #include "train/admm/admm.h"
 #include "train/common/learner/learner.h"
 #include "train/common/observer.h"
-#include "train/other/local/mix.h"
 
 #include <math.h>
 
@@ -361,9 +360,7 @@ static void check_bytes(const tally_run *run)
 void run_warn_of_method_limits(const tally_run *run)
 {
     const batch_weighting *w = &run_internals_of(run)->weighting;
-    const char *of_gossip = run->like ? NULL : gossip_warning(&run->mix);
 
-    if (of_gossip) run_warn(run, "%s", of_gossip);
     if (!run->like) check_bytes(run);
     if (run->like || !run->f->source || run->objective) return;
     if (w->classes) check_class_weights(run, w->classes);

@@ -2,6 +2,7 @@
 
 #include "plan/facts.h"
 
+#include "comm/nodes.h"
 #include "comm/transport/mpi/launcher.h"
 #include "data/graph/graph.h"
 #include "data/holdout.h"
@@ -108,6 +109,18 @@ static bool uses_ridge(const tally_run *run)
            !r.has[CAP_unscaled_features] && !r.has[CAP_block_order];
 }
 
+static int find_host_divisor(const tally_nodes *hosts)
+{
+    if (!hosts || hosts->least == hosts->most) return 0;
+    for (int divisor = hosts->least;; divisor--) {
+        int k = 0;
+
+        while (k < hosts->count && tally_nodes_width(hosts, k) % divisor == 0)
+            k++;
+        if (k == hosts->count) return divisor;
+    }
+}
+
 plan_facts plan_facts_of(const tally_run *run)
 {
     plan_facts facts = {.rows = (double)run->source.train_count,
@@ -115,6 +128,7 @@ plan_facts plan_facts_of(const tally_run *run)
                         .classes = (double)run->source.classes,
                         .ranks = run->comm->size,
                         .hosts = run->comm->nodes,
+                        .host_divisor = find_host_divisor(run->comm->topology),
                         .workers = run->workers,
                         .survives = tally_launcher_survives(getenv),
                         .only_evaluates = run->like != NULL};

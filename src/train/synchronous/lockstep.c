@@ -55,9 +55,11 @@ tally_status lockstep_cost(const void *chosen, const cost_job *job, step_cost *c
         tally_link_shared_at(&job->network, tally_ranks_per_node(&job->network));
     across.network.link[TALLY_BETWEEN_NODES].beta /=
         tally_ranks_per_node(&across.network);
-    /* In two levels, groups that lie within hosts share one exchange of all ranks. */
-    const bool is_shared = exchange_wants_two_levels(job->options->exchange) &&
-                           groups % (uint64_t)job->network.nodes == 0;
+    /* In two levels, groups that lie within hosts share one exchange of all ranks.  Gossip has no exchange. */
+    const bool is_shared =
+        !tally_spec_provides(&tally_mix_family, job->options->mix, "averaged_rounds") ||
+        (exchange_wants_two_levels(job->options->exchange) &&
+         groups % (uint64_t)job->network.nodes == 0);
 
     TALLY_TRY(cost_of_mix(is_shared ? job : &across, cost));
     group.network = tally_network_block(&job->network, (int)groups);

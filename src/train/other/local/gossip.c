@@ -9,7 +9,12 @@
  *
  * gossip/topology.c defines the neighbors and the mixing weights.  All ranks
  * communicate only where the run logs or saves: the mean of the weights is evaluated
- * and saved, and the metric mix/distance is the distance of the ranks from it. */
+ * and saved, and the metric mix/distance is the distance of the ranks from it.
+ *
+ * With --groups, the nodes of the graph are groups, whose ranks sum their gradients.  A group's first
+ * rank gossips, and passes the weights on to the others. */
+
+#include "tally/collective.h"
 
 #include "parallel/attack/attack.h"
 #include "parallel/plugin/context.h"
@@ -39,8 +44,9 @@ static const tally_option options[] = {
                  "decentralized algorithm"),
     TALLY_OPTION(REAL, gossip, pull, NULL, "(0, 1]",
                  "choco: consensus step size; default: one that suits the compressor"),
-    TALLY_OPTION(REAL, gossip, f, NULL, "[0, 1e9]",
-                 "clipped: Byzantine neighbors to tolerate; default: fewer than half"),
+    TALLY_OPTION(
+        REAL, gossip, f, NULL, "[0, 1e9]",
+        "clipped: Byzantine neighbors to tolerate; default: fewer than half, but at least 1"),
     TALLY_OPTION(REAL, gossip, tau, NULL, "(0, inf)",
                  "clipped: a fixed clipping radius; default: adaptive"),
     TALLY_END,
@@ -125,15 +131,12 @@ tally_status mix_recover_gossip(tally_mix *m, bool has_state)
     return o->method->open ? o->method->open(o, m->terms.learner->w) : TALLY_OK;
 }
 
-const char *gossip_warning(const tally_mix *m)
-{
-    if (m->ops != &tally_mix_gossip) return NULL;
-    const gossiper *o = m->inner;
-
-    return o->method->warning ? o->method->warning(o) : NULL;
-}
-
 /* ---- the verbs ---- */
+
+static bool gossips(const tally_mix *m)
+{
+    return !m->group || m->group->rank == 0;
+}
 
 static tally_status steer(tally_mix *m, const tally_step *t, tally_real *w,
                           tally_real *g)
@@ -141,7 +144,7 @@ static tally_status steer(tally_mix *m, const tally_step *t, tally_real *w,
     gossiper *o = m->inner;
 
     if (o->before) memcpy(o->before, w, o->length * sizeof *w);
-    return o->method->steer
+    return o->method->steer && gossips(m)
                ? o->method->steer(o, m->terms.learner->optimizer_start + t->number, w,
                                   g)
                : TALLY_OK;
@@ -171,7 +174,8 @@ static tally_status mix(tally_mix *m, uint64_t step, tally_real *w)
     o->sent = w;
     o->is_last = step == m->terms.steps;
     if (o->before) TALLY_TRY(falsify(o, m->terms.learner->attack, step, w));
-    return o->method->mix(o, step, w);
+    if (gossips(m)) TALLY_TRY(o->method->mix(o, step, w));
+    return m->group ? tally_broadcast(m->group, 0, w, o->length * sizeof *w) : TALLY_OK;
 }
 
 /* Nothing is lost: what was sent is sent again. */
@@ -214,33 +218,64 @@ static tally_status count_neighbors(const gossip *g, const tally_network *net,
     return status;
 }
 
+/* One rank of each group has the group's share of the links. */
+static tally_network network_of_gossipers(const cost_job *job)
+{
+    tally_network net = job->network;
+
+    if (!job->options->groups) return net;
+    net.ranks = (int)job->options->groups;
+    net.nodes = net.nodes < net.ranks ? net.nodes : net.ranks;
+    net.sites = net.sites < net.ranks ? net.sites : net.ranks;
+    net.smallest_node = 0;
+    return net;
+}
+
+/* A binomial tree in each group. */
+static tally_transfer cost_of_passing_on(const cost_job *job, int groups)
+{
+    const tally_network group = tally_network_block(&job->network, groups);
+    const double bytes = (double)(job->sizes.weights * sizeof(tally_real)),
+                 others = group.ranks - 1;
+    const double hop =
+        tally_hop_seconds(tally_hop_of(&group, 1, group.ranks, 1, bytes), 1);
+
+    return tally_transfer_of(hop * ceil(log2(group.ranks)), others / group.ranks, bytes,
+                             others > 0 ? (group.ranks - group.nodes) / others : 1);
+}
+
 tally_status mix_cost_gossip(const void *chosen, const cost_job *job, step_cost *cost)
 {
     const gossip *g = chosen;
     const gossip_method *method = methods[g->method];
-    const int ranks = job->network.ranks;
+    const tally_network net = network_of_gossipers(job);
+    const int ranks = net.ranks;
     double bytes = (double)(job->sizes.weights * sizeof(tally_real)), mean = 0, max = 0,
            local = 0;
 
-    TALLY_TRY(count_neighbors(g, &job->network, &mean, &max, &local));
+    TALLY_TRY(count_neighbors(g, &net, &mean, &max, &local));
     if (method->codes) {
         TALLY_TRY(
             exchange_message_bytes(job->options->codec, job->sizes.weights, &bytes));
         cost->work = job->work;
     }
     tally_transfer t = tally_transfer_of(
-        tally_hop_seconds(tally_hop_of(&job->network, 1, ranks, max, bytes), 1), mean,
-        bytes, mean > 0 ? local / mean : 1);
+        tally_hop_seconds(tally_hop_of(&net, 1, ranks, max, bytes), 1),
+        mean * ranks / job->network.ranks, bytes, mean > 0 ? local / mean : 1);
 
     if (method == &gossip_combine)
         t.seconds = fmax(t.seconds - job->compute, cost_host_seconds(job, t));
     cost->exchange = tally_transfer_scale(t, method == &gossip_tracking ? 2 : 1);
+    if (ranks < job->network.ranks)
+        cost->exchange =
+            tally_transfer_add(cost->exchange, cost_of_passing_on(job, ranks));
     cost->work += max * job->pass;
     return TALLY_OK;
 }
 
 static const char declaration[] =
     "provides coupled_state sgd_defaults\n"
+    "if !method=clipped reads groups\n"
     "if graph=file uses file\n"
     "if method=choco uses pull\n"
     "if method=clipped uses f tau\n"

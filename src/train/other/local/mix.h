@@ -34,9 +34,6 @@ tally_status tally_mix_pause(tally_mix *m);
 tally_real *tally_mix_common(const tally_mix *m);
 tally_status tally_mix_owners(const char *spec, uint64_t *owners);
 
-/* A warning about the options of an open gossip mix; NULL without one, or of other mixes. */
-const char *gossip_warning(const tally_mix *m);
-
 /* How often the run's exchange was used by the end of a step. */
 uint64_t tally_mix_rounds(const tally_mix *m, uint64_t step);
 

@@ -205,35 +205,51 @@ Test(gossip, a_radius_that_clips_nothing_gives_the_plain_average)
                          plain, 1e-4 * plain));
 }
 
-static void count_warning(void *count, const char *message)
+Test(gossip, clipping_tolerates_one_of_two_neighbors)
 {
-    *(int *)count += strstr(message, "f defaults to 0") != NULL;
+    const double start = loss_of("mix=gossip steps=1 rate=1e-9");
+
+    cr_assert(lt(
+        dbl,
+        loss_of(
+            "mix=gossip:graph=ring,method=clipped attack=sign_flip:ranks=6,factor=20"),
+        start));
 }
 
-static int warnings_of(const char *comm, const char *options)
+Test(gossip, clipping_refuses_a_single_neighbor)
 {
-    char settings[128];
-    int count = 0;
-    errand e = {
-        .rows = 20,
-        .settings = settings,
-        .observer = {.warned = count_warning, .context = &count}
-    };
+    errand e = {.rows = 20,
+                .settings = "steps=1 batch=2 mix=gossip:method=clipped,graph=star"};
 
-    snprintf(settings, sizeof settings, "steps=1 batch=2 mix=gossip:%s", options);
-    expect_ok(errand_run(&e, comm));
+    expect_fail(errand_run(&e, "sim:ranks=5"), OPTION, "the only neighbor");
+    expect_fail(errand_run(&e, "sim:ranks=2"), OPTION, "the only neighbor");
+    e.settings = "steps=1 batch=2 mix=gossip:method=clipped,graph=star,tau=1";
+    expect_ok(errand_run(&e, "sim:ranks=5"));
     errand_close(&e);
-    return count;
 }
 
-Test(gossip, clipping_warns_where_its_default_tolerates_no_attacker)
+Test(gossip, a_group_is_one_rank_with_its_batch)
 {
-    cr_assert(eq(int, warnings_of("sim:ranks=3", "method=clipped"), 1));
-    cr_assert(eq(int, warnings_of("sim:ranks=4", "method=clipped"), 1));
-    cr_assert(eq(int, warnings_of("sim:ranks=5", "method=clipped,graph=star"), 1));
-    cr_assert(eq(int, warnings_of("sim:ranks=5", "method=clipped"), 0));
-    cr_assert(eq(int, warnings_of("sim:ranks=4", "method=clipped,graph=complete"), 0));
-    cr_assert(eq(int, warnings_of("sim:ranks=4", "method=clipped,f=1"), 0));
-    cr_assert(eq(int, warnings_of("sim:ranks=4", "method=clipped,tau=1"), 0));
-    cr_assert(eq(int, warnings_of("sim:ranks=4", "method=adapt"), 0));
+    static const char *const methods[] = {"adapt", "combine", "push_sum", "tracking",
+                                          "diffusion"};
+
+    for (size_t i = 0; i < sizeof methods / sizeof *methods; i++) {
+        char settings[128];
+        errand e = {.rows = 48, .settings = settings};
+
+        snprintf(settings, sizeof settings,
+                 "rule=sgd rate=1 steps=9 mix=gossip:graph=ring,method=%s batch=4",
+                 methods[i]);
+        expect_ok(errand_run(&e, "sim:ranks=4"));
+        const double alone = e.rank[0].result.test_loss;
+
+        snprintf(
+            settings, sizeof settings,
+            "rule=sgd rate=1 steps=9 mix=gossip:graph=ring,method=%s batch=2 groups=4",
+            methods[i]);
+        expect_ok(errand_run(&e, "sim:ranks=8"));
+        cr_assert(epsilon_eq(dbl, e.rank[0].result.test_loss, alone, 1e-4 * alone),
+                  "%s", methods[i]);
+        errand_close(&e);
+    }
 }

@@ -27,10 +27,12 @@ static double squared_distance(const tally_real *x, const tally_real *y, size_t 
     return isnan(sum) ? (double)INFINITY : sum;
 }
 
-/* The number of Byzantine neighbors to allow for: by default, fewer than half. */
+/* The number of Byzantine neighbors to allow for.  With 0, the radius would grow with an attacker's distance. */
 static size_t tolerated(const gossiper *o)
 {
-    return isnan(o->f) ? (o->messages.count - 1) / 2 : (size_t)o->f;
+    const size_t count = o->messages.count;
+
+    return isnan(o->f) ? (count > 2 ? (count - 1) / 2 : 1) : (size_t)o->f;
 }
 
 static double adaptive_radius(const gossiper *o, const double *squares)
@@ -87,25 +89,15 @@ static tally_status open(gossiper *o, const tally_real *w)
             "mix gossip: f=%g must be a whole number and at most half of the "
             "%zu neighbors of rank %d; use a denser graph, such as complete",
             o->f, p->count, p->comm->rank);
+    if (isnan(o->f) && isnan(o->tau) && p->count == 1)
+        return TALLY_FAIL(
+            OPTION,
+            "mix gossip: method=clipped cannot tell whether the only neighbor of rank %d is honest; use at least 3 ranks and a denser graph, such as complete, or set tau",
+            p->comm->rank);
     o->inner =
         tally_arena_allocate(&o->memory, 2 * (size_t)p->comm->size, sizeof(double));
     return tally_arena_check(&o->memory, "%d neighbors", p->comm->size);
 }
 
-/* With f = 0 the radius grows with the distance of an attacker, who is not held back. */
-static const char *warning(const gossiper *o)
-{
-    if (!isnan(o->f) || !isnan(o->tau)) return NULL;
-    for (int rank = 0; rank < o->graph.ranks; rank++) {
-        int neighbors = gossip_graph_in_degree(&o->graph, 0, rank);
-
-        if (neighbors == 1 || neighbors == 2)
-            return "mix gossip: f defaults to 0 at ranks with fewer than 3 neighbors, "
-                   "so method=clipped does not protect them; use a denser graph, such "
-                   "as complete with 4 or more ranks, or set f or tau";
-    }
-    return NULL;
-}
-
 const gossip_method gossip_clipped = {
-    .weigh = gossip_graph_weight, .open = open, .warning = warning, .mix = mix};
+    .weigh = gossip_graph_weight, .open = open, .mix = mix};

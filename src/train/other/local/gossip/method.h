@@ -37,8 +37,6 @@ struct gossip_method {
     bool codes; /* its messages are compressed */
     gossip_weigher weigh;
     tally_status (*open)(gossiper *o, const tally_real *w); /* optional */
-    /* Optional: a warning about the options on this graph, or NULL.  Local. */
-    const char *(*warning)(const gossiper *o);
     /* `steer` runs before the optimizer applies g; optional.  Collective, as is the next. */
     tally_status (*steer)(gossiper *o, uint64_t step, tally_real *w, tally_real *g);
     tally_status (*mix)(gossiper *o, uint64_t step, tally_real *w);
