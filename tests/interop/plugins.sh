@@ -29,11 +29,11 @@ restates train --compression my_topk --compression.k 0.2 --exchange gather:back=
 restates train --compression my_topk --strategy async
 restates train --compression my_topk --strategy diloco --exchange gather --mix.every 3
 restates train --compression my_topk:k=0.1 --aggregate median --attack bit_flip:ranks=1
-restates train --aggregate my_median --attack sign_flip:ranks=1
+restates train --aggregate my_median --optimizer adamw --attack sign_flip:ranks=1
 equal "variable sizes" "$(result train --compression my_threshold --plugin=restated.py)" \
     "$(result train --compression threshold:threshold=0.0625,most=1 --exchange.back full)"
-equal "whole rows" "$(result train --aggregate my_krum --attack alie:ranks=1 --bucket 1 --plugin restated.py)" \
-    "$(result train --aggregate krum:f=1 --attack alie:ranks=1 --exchange gather:form=all)"
+equal "whole rows" "$(result train --aggregate my_krum --optimizer adamw --attack alie:ranks=1 --bucket 1 --plugin restated.py)" \
+    "$(result train --aggregate krum:f=1 --optimizer adamw --attack alie:ranks=1 --exchange gather:form=all)"
 expect 2 "needs form=all" train --aggregate my_krum --exchange gather:form=sharded --plugin restated.py
 
 # ---- the other commands ----

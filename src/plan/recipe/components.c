@@ -110,11 +110,16 @@ static void choose_for_optimizer(recipe *r, bool rate_is_for_sgd)
     if (is_auto) s->why_fixed = why_fixed(r, has_rules, rate_is_for_sgd);
     const bool derives =
         is_auto ? !s->why_fixed : s->resolved->recipe == RECIPE_DERIVED;
+    const char *robust = majority_optimizer(r);
 
     if (derives)
         s->mode = s->resume.is_resumed && !s->resume.changes_method ? PLAN_STORED
                                                                     : PLAN_DERIVED;
-    if (derives && is_replaceable)
+    if (derives && robust && (is_general || optimizer->implied_by == model) &&
+        keys_suit(s, "rule", robust))
+        recipe_choose(r, "rule", robust,
+                      "a robust aggregate needs the workers' momentum");
+    else if (derives && is_replaceable)
         recipe_choose(r, "rule", adamw, "its learning rate can be derived");
     else if (is_replaceable && is_standard &&
              tally_implied_default(model->member, "rule").at)
@@ -211,6 +216,15 @@ static tally_status choose_server_by_keys(settings *s)
         s, (derived_value){"trainer", "row_server", "it has the given keys"});
 }
 
+static tally_status resolve_provisionally(settings *s)
+{
+    s->is_provisional = true;
+    const tally_status status = tally_settings_resolve(s);
+
+    s->is_provisional = false;
+    return status;
+}
+
 /* The components follow from what the fixed defaults select.  That selection leaves out the keys
  * that may be meant for a member that the recipe chooses. */
 tally_status plan_choose_components(settings *s, bool rate_is_for_sgd)
@@ -221,13 +235,14 @@ tally_status plan_choose_components(settings *s, bool rate_is_for_sgd)
     s->derived_count = 0;
 
     TALLY_TRY(choose_server_by_keys(s));
-    s->is_provisional = true;
-    const tally_status status = tally_settings_resolve(s);
-
-    s->is_provisional = false;
-    TALLY_TRY(status);
+    TALLY_TRY(resolve_provisionally(s));
     recipe r = recipe_of(s, NULL);
 
+    if (majority_replace_vote(&r, keys_suit(s, "rule", adamw) ? adamw : NULL)) {
+        TALLY_TRY(r.status);
+        TALLY_TRY(resolve_provisionally(s));
+        r = recipe_of(s, NULL);
+    }
     if (has_open_admm_keys(&r)) choose_for_admm(&r);
     if (trains_model_on_data(&r)) choose_for_optimizer(&r, rate_is_for_sgd);
     objective_choose_components(&r);

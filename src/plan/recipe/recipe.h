@@ -202,6 +202,15 @@ bool synchronous_sizes_buckets(const recipe *r);
 bool synchronous_averages_halves(const recipe *r);
 void synchronous_choose_buckets(recipe *r);
 
+/* ---- corrections/majority.c ---- */
+
+/* Chooses scaled signs where the vote would not follow the samples, and says whether it did.  optimizer: NULL
+ * keeps the strategy's. */
+bool majority_replace_vote(recipe *r, const char *optimizer);
+
+/* The default optimizer of a robust aggregate; NULL if it needs none of its own. */
+const char *majority_optimizer(const recipe *r);
+
 /* ---- corrections/server.c ---- */
 
 void server_choose_consistency(recipe *r);

@@ -115,15 +115,6 @@ static void check_recipe(const tally_run *run)
              "give --lr, which tally tune can find");
 }
 
-static void check_aggregate(const tally_run *run)
-{
-    if (has(run, "variance_sensitive") && has(run, "synchronous") && !has(run, "mix") &&
-        !has(run, "worker_momentum") && !has(run, "sign_updates"))
-        warn(run,
-             "without worker momentum, small attacks harm this rule more than the mean",
-             "use --optimizer signum, or --aggregate centered_clip");
-}
-
 /* A new language model starts slowly on a server, and catches up later.  With 16 workers and one learning
  * rate for all layers, the loss of a small GPT was 9 % above one host's after 460 steps, and 0.5 % after
  * 1,080.  A higher rate for the embeddings closes that gap, and so does Muon. */
@@ -227,7 +218,7 @@ static void check_shards(const tally_run *run)
         warn(run,
              "a server weights local steps by speed and not by the size of a shard",
              "use --strategy diloco");
-    else if (is_skewed && has(run, "coarse_messages"))
+    else if (is_skewed && has(run, "coarse_messages") && !has(run, "scaled_signs"))
         warn(run, "compression errors are large on shards with different classes",
              "use --compression bf16, or --strategy powersgd");
     if (has(run, "server_ranks") && !has(run, "gathered_pushes") &&
@@ -371,7 +362,6 @@ void run_warn_of_method_limits(const tally_run *run)
     check_compressor(run);
     check_local_steps(run);
     check_recipe(run);
-    check_aggregate(run);
     check_language_model(run);
     check_layerwise(run);
     if (tally_sampler_is_partitioned(&run->sampler) && run->workers > 1)

@@ -212,6 +212,11 @@ void plan_print_notes(FILE *to, const tally_run *run)
     if (s->why_fixed)
         fprintf(to, "fixed defaults, since %s; --recipe derived derives the others\n",
                 s->why_fixed);
+    if (tally_derived_find(s, "codec") &&
+        tally_selection_has(&s->selection, "private_files"))
+        fputs(
+            "on hosts with their own files, --strategy vote averages scaled signs, which follow the samples; --optimizer signum gives the majority vote\n",
+            to);
     if (is_pdadmm(run)) print_admm_alternatives(to, run);
     if (s->warnings.higher_rate > 0)
         fprintf(

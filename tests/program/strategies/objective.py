@@ -104,8 +104,6 @@ def warnings():
                          ("needs more steps", "--compression topk:k=0.001"),
                          ("needs more steps", f"{SERVER} --compression two_bit"),
                          ("no learning rate", "--mix federated"),
-                         ("worker momentum", "--aggregate median"),
-                         ("worker momentum", "--aggregate krum:f=0"),
                          ("its own classes", f"{norm} --batch-norm local"),
                          ("majority", "--shards sizes --strategy vote"),
                          ("drift apart", "--shards dirichlet --strategy diloco"),
@@ -116,7 +114,7 @@ def warnings():
         assert words in run(f"--data digits --dry-run {flags}", 4).stderr, flags
     for flags in f"{norm} --compression bf16", f"--shards labels:k=4 {SERVER}", "--strategy sparseloco --class-weights balanced":
         assert "worse model" not in run(f"--data digits --dry-run {flags}", 4).stderr, flags
-    for flags in "median --optimizer signum", "median --optimizer local_momentum", "centered_clip":
+    for flags in "median", "krum:f=0", "centered_clip":
         assert "worse model" not in run(f"--data digits --dry-run --aggregate {flags}", 4).stderr, flags
     Path("letters.txt").write_text("the quick brown fox jumps over the lazy dog\n" * 1000)
     gpt = "--data letters.txt --model transformer:layers=1,heads=2,width=32,block=16 --dry-run"

@@ -1,4 +1,4 @@
-"""An optimizer that has rules keeps them under every method, and the optimizer that a warning advises learns."""
+"""An optimizer that has rules keeps them under every method, and the methods learn at their defaults."""
 
 import itertools
 import json
@@ -78,13 +78,41 @@ class Methods(unittest.TestCase):
         restated = train(f"{job} {derived['options']['consistency']}")
         self.assertEqual(derived["final_weights_xxh3"], restated["final_weights_xxh3"])
 
-    def test_the_advice_for_the_median_learns(self):
-        Path("short.txt").write_text(Path("book.txt").read_text(encoding="utf-8")[:12000], encoding="utf-8")
-        job = "--data short.txt --model transformer:layers=1,heads=1,width=16,block=8 --comm sim:ranks=3 --aggregate median"
-        plain = train(job)
-        advised = train(f"{job} {re.search('use (--optimizer [a-z_]+)', plain['said'])[1]}")
-        self.assertNotIn("worse model", advised["said"])
-        self.assertLess(advised["test_loss"], 1.1 * plain["test_loss"])
+    def test_robust_rules_have_worker_momentum(self):
+        for rule in "median", "trimmed_mean", "multi_krum", "bulyan", "geometric_median", "centered_clip", "krum":
+            job = f"--comm sim:ranks=7 --aggregate {rule}"
+            self.assertRegex(plan(f"{MLP} {job}")["rule"], "^local_momentum" if rule == "krum" else "^signum")
+        self.assertRegex(plan(f"{GPT} {job}")["rule"], "^signum")
+        for flags in "--optimizer adamw", "--strategy diloco", "--trainer server":
+            self.assertRegex(plan(f"{MLP} {job} {flags}")["rule"], "^adamw", flags)
+
+    def test_robust_rules_withstand_an_attack_within_the_variance(self):
+        job = "--data mnist1k --model mlp:hidden=32 --comm sim:ranks=9 --seed 31 --attack ipm:epsilon=0.5,ranks=6x7x8"
+        for rule, accuracy in ("median", 0.7), ("krum:f=3", 0.55):
+            self.assertGreater(train(f"{job} --aggregate {rule}")["test_accuracy"], accuracy, rule)
+
+    def test_the_vote_follows_the_samples_of_private_files(self):
+        Path("own.csv").write_text("x,y\n" + "".join(f"{i},{'ab'[i % 2]}\n" for i in range(100)), encoding="utf-8")
+        job = "--data own.csv --label y --shards local --comm sim:ranks=2"
+        options, signs = plan(f"{job} --strategy vote"), plan(f"{job} --compression sign")
+        for name in "exchange", "codec", "rule", "rate":
+            self.assertEqual(options[name], signs[name], name)
+        self.assertIn("scaled signs", train(f"{job} --strategy vote --steps 1")["said"])
+        for flags in "--optimizer signum", "--exchange.weights 2x1":
+            self.assertRegex(plan(f"{job} --strategy vote {flags}")["exchange"], "^vote", flags)
+
+    def test_gossip_runs_between_hosts(self):
+        def bytes_per_step(flags):
+            return train(f"{MLP} --steps 20 {flags}")["traffic"]["between_hosts"]["gradients"] / 20
+
+        for mix in "gossip", "gossip:method=tracking", "gossip:method=choco --compression sign":
+            self.assertAlmostEqual(bytes_per_step(f"--mix {mix} --hosts 4 --ranks-per-host 3") /
+                                   bytes_per_step(f"--mix {mix} --hosts 4"), 1, delta=0.05, msg=mix)
+        job = f"{MLP} --mix gossip:method=choco --compression qsgd --hosts 3 --ranks-per-host 2 --schedule constant --warmup 0"
+        train(f"{job} --steps 3 --output gossip")
+        self.assertEqual(train("--resume gossip --steps 6 --hosts 3 --ranks-per-host 2")["final_weights_xxh3"],
+                         train(f"{job} --steps 6")["final_weights_xxh3"])
+        self.assertEqual(train("--resume gossip --steps 7 --hosts 2 --ranks-per-host 2")["options"]["groups"], "2")
 
     def test_lossy_methods_learn_a_language_as_all_reduce_does(self):
         job = "--data book.txt --model transformer:layers=1,heads=1,width=16,block=8 --epochs 5 --hosts 4"
