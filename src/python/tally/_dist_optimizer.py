@@ -34,15 +34,6 @@ def _unopened(options: Mapping[str, object], shapes: Mapping[str, Sequence[int]]
         LIBRARY.tally_dist_optimizer_close(handle)
 
 
-def resolve(options: Mapping[str, object], name: str, steps: int = 0) -> str:
-    """Returns the value that the option ``name`` of ``tally train`` has with these options, in a run of so many
-    steps if these are known.  Local."""
-    value = ctypes.c_char_p()
-    with _unopened(options, {}) as handle:
-        LIBRARY.tally_dist_optimizer_derive(handle, steps, name.encode(), ctypes.byref(value))
-        return (value.value or b"").decode()
-
-
 def describe(options: Mapping[str, object], steps: int = 0) -> Any:
     """Returns the method of these options, as ``tally_dist_optimizer_describe`` does.  Local."""
     text = ctypes.c_char_p()

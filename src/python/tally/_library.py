@@ -113,7 +113,6 @@ _FALLIBLE: dict[str, tuple[type, ...]] = {
     "tally_sync_end": (_POINTER,),
     "tally_dist_optimizer_new": (_OUT,),
     "tally_dist_optimizer_set": (_POINTER, _TEXT, _TEXT),
-    "tally_dist_optimizer_derive": (_POINTER, ctypes.c_uint64, _TEXT, _POINTER),
     "tally_dist_optimizer_describe": (_POINTER, ctypes.c_uint64, _POINTER),
     "tally_dist_optimizer_recommend": (_POINTER, _POINTER, ctypes.c_double, ctypes.c_uint64, _POINTER, _POINTER),
     "tally_dist_optimizer_add": (_POINTER, _TEXT, _INT, _SIZE, ctypes.POINTER(_SIZE)),

@@ -54,8 +54,6 @@ class Method:
         self.by_rank = self.is_vote or self.has("encoded_messages") and not self.has("plain_mean")
         self.vote_size = float(self.resolved.get("exchange.feedback", 0))
         self.given_vote_size = self.vote_size if "exchange.feedback" in method["given"] else None
-        if self.given_vote_size is None and self.resolved.get("exchange.weights") == "none":
-            self.vote_size = 1.6  # with smaller votes, consistent gradients fill the residual
         self.needs_finite = bool(self.given_vote_size) or self.scales_signs or not self.exact and not self.by_rank
 
     def derive(self, steps: int) -> dict[str, str]:
