@@ -115,7 +115,8 @@ static void choose_for_optimizer(recipe *r, bool rate_is_for_sgd)
     if (derives)
         s->mode = s->resume.is_resumed && !s->resume.changes_method ? PLAN_STORED
                                                                     : PLAN_DERIVED;
-    if (derives && robust && (is_general || optimizer->implied_by == model) &&
+    if (derives && robust &&
+        (is_general || plan_choice(r, "rule")->implied_by == model) &&
         keys_suit(s, "rule", robust))
         recipe_choose(r, "rule", robust,
                       "a robust aggregate needs the workers' momentum");
