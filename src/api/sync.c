@@ -216,6 +216,7 @@ tally_status tally_sync_open(tally_sync *s, tally_comm *comm)
     warn_of_uncompressed(s);
     TALLY_TRY(open_folder(s, &job));
     s->opened = true;
+    s->earlier = comm->traffic[TALLY_EXCHANGE];
     return tally_comm_set_clock(comm);
 }
 
@@ -229,8 +230,8 @@ static job_counters counters_of(const tally_sync *s)
                           .step = s->step,
                           .comm = s->comm,
                           .spent = &s->spent,
-                          .sent = t->bytes_sent,
-                          .sent_away = t->sent_away};
+                          .sent = t->bytes_sent - s->earlier.bytes_sent,
+                          .sent_away = t->sent_away - s->earlier.sent_away};
 }
 
 tally_status sync_guard(tally_sync *s, tally_status status)

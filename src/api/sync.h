@@ -41,6 +41,7 @@ struct tally_sync {
     uint64_t step;  /* finished steps, with those before a restored state */
     uint64_t taken; /* finished steps of this process */
     tally_spent spent;
+    tally_traffic earlier; /* of other jobs on the same comm */
 };
 
 /* Gives a run with its own objective the plan for these ranks (NULL: one) and tensors.  Local. */

@@ -16,6 +16,7 @@
 #include "base/option.h"
 #include "comm/comm.h"
 #include "comm/progress.h"
+#include "run/accounting.h"
 #include "train/nap.h"
 #include "train/server/store/service.h"
 
@@ -95,6 +96,7 @@ static tally_status after_step(tally_run *run, const tally_score *score, double 
     tally_dist_optimizer *o = run->objective->inner;
 
     (void)score, (void)rate;
+    TALLY_TRY(dist_log_step(run));
     if (!stop) return TALLY_OK;
     TALLY_TRY(run->snapshot(run)); /* gives every rank the state of all slices */
     for (int r = 0; o->servers_optimize && r < o->comm->size; r++)
@@ -239,7 +241,11 @@ static tally_status finish(tally_dist_optimizer *o, tally_real *w)
     }
     tally_error_clear();
     memcpy(w, o->run.w, dist_vector_bytes(o));
-    return tally_gather_wait(&o->arrivals);
+    TALLY_TRY(tally_gather_wait(&o->arrivals));
+    if (!o->run.options->out) return TALLY_OK;
+    const job_counters counters = job_counters_of(&o->run);
+
+    return job_counters_log_ranks(&counters, o->run.step, &o->run.result);
 }
 
 const dist_driver dist_asynchronous = {open, step, finish};

@@ -62,6 +62,9 @@ struct tally_dist_optimizer {
 /* Gives o->run its options, for the ranks of o->comm if that is set.  Local. */
 tally_status dist_resolve_options(tally_dist_optimizer *o);
 
+/* Logs the time and the bytes so far, if this step is due.  Local. */
+tally_status dist_log_step(const tally_run *run);
+
 /* g <- factor * o->g, and tells the listener. */
 tally_status dist_copy_gradient(const tally_dist_optimizer *o, double factor,
                                 tally_real *g, tally_listener listener,

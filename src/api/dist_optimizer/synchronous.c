@@ -6,7 +6,6 @@
 
 #include "api/dist_optimizer/dist_optimizer.h"
 #include "comm/monitor/watch.h"
-#include "run/accounting.h"
 #include "train/other/local/mix.h"
 #include "train/synchronous/report.h"
 
@@ -37,12 +36,7 @@ static tally_status after_step(tally_run *run, const tally_score *score, double 
 
     (void)score, (void)rate, (void)stop;
     tally_watch_step(run->comm, run->step + 1);
-    if (run->metrics &&
-        (!run->options->log_every || run->step % run->options->log_every == 0)) {
-        const job_counters counters = job_counters_of(run);
-
-        TALLY_TRY(job_counters_log(&counters));
-    }
+    TALLY_TRY(dist_log_step(run));
     return o->finishing ? TALLY_OK : coroutine_yield(&o->trainer);
 }
 
