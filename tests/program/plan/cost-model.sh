@@ -56,7 +56,8 @@ for keys in ("delay=0", "delay=1", "delay=4,bits=32"):
     compare(predict(options, 3)["custom"], f"{options} --steps 340 --trainer.flops 8.96e6")  # 179,200 FLOPs in 0.02 s
 
 for options in ("--mix outer:state=average", "--mix outer:delay=1", "--mix outer --groups 2", "--mix streaming:every=6",
-                "--mix gossip", "--mix gossip:method=choco,graph=ring --compression topk", "--mix federated:method=scaffold",
+                "--mix gossip", "--mix gossip --groups 2",
+                "--mix gossip:method=choco,graph=ring --compression topk", "--mix federated:method=scaffold",
                 "--zero", "--aggregate geometric_median"):
     compare(predict(f"{MLP} --recipe manual --precision float {options}")["custom"], f"{RUN} {options}")
 for options in ("--trainer server:servers=2", "--trainer server:servers=all --compression topk:k=0.1"):

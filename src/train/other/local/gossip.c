@@ -14,8 +14,8 @@
  * With --groups, the nodes of the graph are groups, whose ranks sum their gradients.  A group's first
  * rank gossips, and passes the weights on to the others. */
 
-#include "tally/collective.h"
-
+#include "comm/collective/blocking.h"
+#include "comm/tags.h"
 #include "parallel/attack/attack.h"
 #include "parallel/plugin/context.h"
 #include "train/common/cost.h"
@@ -138,6 +138,18 @@ static bool gossips(const tally_mix *m)
     return !m->group || m->group->rank == 0;
 }
 
+static tally_status pass_on(tally_comm *group, tally_real *w, size_t length)
+{
+    const route r = {
+        {TALLY_PG_BROADCAST, .peer = 0         },
+        group->size,
+        group->rank,
+        {w,                  length * sizeof *w}
+    };
+
+    return tally_route_run(group, r, MIX_TAG, NULL);
+}
+
 static tally_status steer(tally_mix *m, const tally_step *t, tally_real *w,
                           tally_real *g)
 {
@@ -175,7 +187,7 @@ static tally_status mix(tally_mix *m, uint64_t step, tally_real *w)
     o->is_last = step == m->terms.steps;
     if (o->before) TALLY_TRY(falsify(o, m->terms.learner->attack, step, w));
     if (gossips(m)) TALLY_TRY(o->method->mix(o, step, w));
-    return m->group ? tally_broadcast(m->group, 0, w, o->length * sizeof *w) : TALLY_OK;
+    return m->group ? pass_on(m->group, w, o->length) : TALLY_OK;
 }
 
 /* Nothing is lost: what was sent is sent again. */
