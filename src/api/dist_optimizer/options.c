@@ -44,8 +44,10 @@ static tally_status set_optimizer(tally_run *run)
     TALLY_TRY(run_plan_resolve(run));
     const recipe r = recipe_of(run->config, NULL);
 
-    return plan_has_general_optimizer(&r) ? tally_run_set(run, "rule", "sgd")
-                                          : TALLY_OK;
+    if (!plan_has_general_optimizer(&r)) return TALLY_OK;
+    /* The workers' momentum is a mean of gradients, so it has the learning rate of SGD. */
+    return tally_run_set(run, "rule",
+                         majority_optimizer(&r) ? "local_momentum" : "sgd");
 }
 
 /* The recipe's rate is for Adam, and momentum SGD can diverge at it.  With u updates in a step,

@@ -133,6 +133,32 @@ Test(dist_optimizer, has_the_weights_of_a_run)
             tally_launch("sim:ranks=4", compare_with_run, (void *)synchronous[i]));
 }
 
+static tally_status compare_methods(tally_comm *c, void *context)
+{
+    const options *two = context;
+    tally_real first[LENGTH], second[LENGTH];
+
+    expect_ok(train(c, two[0], STEPS, first));
+    expect_ok(train(c, two[1], STEPS, second));
+    cr_assert(eq(dbl, distance(first, second), 0), "%s", two[0][1]);
+    return TALLY_OK;
+}
+
+Test(dist_optimizer, derives_worker_momentum_and_the_groups_of_gossip)
+{
+    static const options robust[] = {
+        {"aggregate",  "median"        },
+        { "aggregate", "median", "optimizer", "local_momentum"}
+    };
+    static const options gossip[] = {
+        {"mix",     "gossip:graph=ring"},
+        { "mix", "gossip:graph=ring",                 "groups", "4"}
+    };
+
+    expect_ok(tally_launch("sim:ranks=3", compare_methods, (void *)robust));
+    expect_ok(tally_launch("sim:ranks=8,node=2", compare_methods, (void *)gossip));
+}
+
 /* ---- state ---- */
 
 static tally_status resume_in_a_round(tally_comm *c, void *how)
