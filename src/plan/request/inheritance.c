@@ -6,8 +6,6 @@
  *
  * Columns, classes, scaling and the tokenizer come with the schema: checkpoint/saved_schema.c. */
 
-#include "plan/request/inheritance.h"
-
 #include "base/declaration.h"
 #include "base/file.h"
 #include "base/option.h"
@@ -19,23 +17,13 @@
 #include "plan/plan.h"
 #include "plan/request/names.h"
 #include "plan/request/stored_source.h"
+#include "plan/resume/resume.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-
-/* Names of keys, separated by spaces; NULL: no restriction. */
-typedef struct key_filter {
-    const char *only, *except;
-} key_filter;
-
-static bool passes(key_filter filter, const char *key)
-{
-    return (!filter.only || tally_config_field_is_of(key, filter.only)) &&
-           !(filter.except && tally_config_field_is_of(key, filter.except));
-}
 
 /* value <- that of a key in the spec of an option; "" if it has none. */
 static tally_status read_key(const char *option, const char *spec, const char *key,
@@ -55,61 +43,25 @@ static tally_status read_key(const char *option, const char *spec, const char *k
     return status;
 }
 
-static tally_status inherit_keys(settings *s, const json_t *stored, const char *option,
-                                 key_filter filter)
-{
-    const tally_family *family = tally_settings_family(option);
-    const setting *given = tally_settings_winner(s, option);
-    const char *earlier = tally_json_text_at(stored, option);
-    const tally_about *about = tally_spec_member(family, earlier);
-    char spec[TALLY_SPEC_MOST], value[TALLY_SPEC_MOST];
-    size_t used = 0, count = 0;
-
-    if (!about || !given || tally_spec_member(family, given->value) != about)
-        return TALLY_OK;
-    const char *own = strchr(given->value, ':');
-    bool fits = tally_text_append(spec, sizeof spec, &used, "%s", about->name);
-
-    for (const tally_option *o = about->options; o && o->name; o++) {
-        if (!passes(filter, o->name) || tally_spec_has_key(given->value, o->name))
-            continue;
-        TALLY_TRY(read_key(option, earlier, o->name, value));
-        if (!*value || (o->initial && strcmp(value, o->initial) == 0)) continue;
-        const bool quoted = strchr(value, ',') && *value != '(';
-
-        fits &= tally_text_append(spec, sizeof spec, &used, "%c%s=%s%s%s",
-                                  count++ ? ',' : ':', o->name, quoted ? "(" : "",
-                                  value, quoted ? ")" : "");
-    }
-    if (!count) return TALLY_OK;
-    if (own && own[1])
-        fits &= tally_text_append(spec, sizeof spec, &used, ",%s", own + 1);
-    if (!fits)
-        return TALLY_FAIL(OPTION, "--%s is too long with the keys of --init-from",
-                          option);
-    const char *copy = tally_settings_keep(s, spec);
-
-    if (copy) s->at[given - s->at].value = copy;
-    return tally_arena_check(&s->texts, "option %s", option);
-}
-
 /* An inherited setting has a lower precedence than the run file and the command line. */
-static tally_status set_inherited(settings *run, const char *option, const char *value)
+static tally_status set_inherited(settings *s, const char *option, const char *value)
 {
     if (!*value) return TALLY_OK;
     json_auto_t *description = json_pack("{s:{s:s}}", "options", option, value);
 
     if (!description) return TALLY_FAIL(MEMORY, "no memory for option %s", option);
-    return tally_settings_read(run, tally_settings_winner(run, "start")->value,
-                               description, NULL);
+    return tally_settings_read(s, tally_settings_winner(s, "start")->value, description,
+                               NULL);
 }
 
-static tally_status inherit(settings *run, const json_t *stored, const char *option,
-                            key_filter filter)
+static tally_status inherit(settings *s, const json_t *stored, const char *option,
+                            const char *except)
 {
-    if (!tally_settings_winner(run, option))
-        return set_inherited(run, option, tally_json_text_at(stored, option));
-    return inherit_keys(run, stored, option, filter);
+    if (!tally_settings_winner(s, option))
+        return set_inherited(s, option, tally_json_text_at(stored, option));
+    return tally_settings_add_keys(
+        s, tally_settings_winner(s, option), tally_json_text_at(stored, option),
+        (key_filter){.except = except, .omits_defaults = true});
 }
 
 /* ---- the model ---- */
@@ -133,27 +85,26 @@ static bool needs_base_model(const json_t *stored)
 }
 
 /* A model that is named again brings its own layers and initial weights, and is trained whole. */
-static tally_status inherit_model(settings *run, const json_t *stored)
+static tally_status inherit_model(settings *s, const json_t *stored)
 {
-    TALLY_TRY(inherit(run, stored, "model",
-                      (key_filter){.except = "path lines init head backbone"}));
+    TALLY_TRY(inherit(s, stored, "model", "path lines init head backbone"));
     if (!needs_base_model(stored)) return TALLY_OK;
-    TALLY_TRY(inherit(run, stored, "adapter", (key_filter){0}));
-    return set_inherited(run, "freeze", tally_json_text_at(stored, "freeze"));
+    TALLY_TRY(inherit(s, stored, "adapter", NULL));
+    return set_inherited(s, "freeze", tally_json_text_at(stored, "freeze"));
 }
 
 /* The base model must be the same, in any quantization. */
-static tally_status inherit_base_hash(settings *run, const json_t *stored)
+static tally_status inherit_base_hash(settings *s, const json_t *stored)
 {
     char before[TALLY_SPEC_MOST], now[TALLY_SPEC_MOST], text[2 * sizeof(uint64_t) + 1];
     const uint64_t hash = strtoull(tally_json_text_at(stored, "base_hash"), NULL, 16);
 
     TALLY_TRY(
         read_key("model", tally_json_text_at(stored, "model"), "quantize", before));
-    TALLY_TRY(read_key("model", run->resolved->model, "quantize", now));
+    TALLY_TRY(read_key("model", s->resolved->model, "quantize", now));
     snprintf(text, sizeof text, "%016" PRIx64,
              tally_pretrained_hash_requantized(hash, before, now));
-    return set_inherited(run, "base_hash", text);
+    return set_inherited(s, "base_hash", text);
 }
 
 /* ---- the loss and the data ---- */
@@ -175,14 +126,14 @@ static bool sets_key_of(const settings *s, const char *loss)
 
 /* A loss that nobody names is inherited unless it is tied to the earlier data, as those of pairs
  * and of a regression are, or the new run may need another one. */
-static tally_status inherit_unnamed_loss(settings *run, const json_t *stored)
+static tally_status inherit_unnamed_loss(settings *s, const json_t *stored)
 {
     const char *loss = tally_json_text_at(stored, "loss");
-    const tally_config *o = run->resolved;
+    const tally_config *o = s->resolved;
     char target[TALLY_SPEC_MOST];
 
     TALLY_TRY(read_key("data", tally_json_text_at(stored, "data"), "target", target));
-    if (tally_settings_given(run, "loss") || *target || is_pair_loss(loss) ||
+    if (tally_settings_given(s, "loss") || *target || is_pair_loss(loss) ||
         tally_config_is_default("loss", loss) ||
         !tally_config_is_default("loss", o->loss) ||
         !tally_config_is_default("task", o->task))
@@ -190,7 +141,7 @@ static tally_status inherit_unnamed_loss(settings *run, const json_t *stored)
     const tally_trainer_ops *trainer =
         (const void *)tally_spec_member(&tally_trainer_family, o->trainer);
 
-    return trainer->objective ? TALLY_OK : set_inherited(run, "loss", loss);
+    return trainer->objective ? TALLY_OK : set_inherited(s, "loss", loss);
 }
 
 /* Many data sets have a train.jsonl, so one that is gone is also known by its recorded size. */
@@ -215,24 +166,24 @@ static bool has_same_file(const char *data, const json_t *description,
 }
 
 /* The sequence length follows a changed context length of the model. */
-static tally_status inherit_data(settings *run, const json_t *description)
+static tally_status inherit_data(settings *s, const json_t *description)
 {
     const json_t *stored = json_object_get(description, "options");
     tally_status looked = TALLY_OK;
-    const bool reads_alike = has_same_file(run->resolved->data, description, &looked) &&
-                             is_pair_loss(run->resolved->loss) ==
+    const bool reads_alike = has_same_file(s->resolved->data, description, &looked) &&
+                             is_pair_loss(s->resolved->loss) ==
                                  is_pair_loss(tally_json_text_at(stored, "loss"));
     const bool splits_alike = stored_source_has_same_training(
-        tally_json_text_at(stored, "data"), run->resolved->data, &looked);
+        tally_json_text_at(stored, "data"), s->resolved->data, &looked);
     const bool is_graph =
-        tally_spec_provides(&tally_source_family, run->resolved->data, "graph_nodes");
+        tally_spec_provides(&tally_source_family, s->resolved->data, "graph_nodes");
     size_t before = 0, now = 0;
     char keys[192];
 
     TALLY_TRY(looked);
     if (tally_model_length(tally_json_text_at(stored, "model"), &before))
         tally_error_clear();
-    TALLY_TRY(tally_model_length(run->resolved->model, &now));
+    TALLY_TRY(tally_model_length(s->resolved->model, &now));
     snprintf(keys, sizeof keys, "hops features missing default_missing%s%s%s%s",
              !splits_alike ? ""
              : is_graph    ? " validate test seed per_class"
@@ -240,8 +191,10 @@ static tally_status inherit_data(settings *run, const json_t *description)
              reads_alike ? " encoding header separator quotes point columns ignore"
                          : "",
              !before || before == now ? " length" : "",
-             is_pair_loss(run->resolved->loss) ? "" : " mask");
-    return inherit_keys(run, stored, "data", (key_filter){.only = keys});
+             is_pair_loss(s->resolved->loss) ? "" : " mask");
+    return tally_settings_add_keys(s, tally_settings_winner(s, "data"),
+                                   tally_json_text_at(stored, "data"),
+                                   (key_filter){.only = keys, .omits_defaults = true});
 }
 
 static bool gives_dropout(const settings *s, const char *option, const char *key)
@@ -264,36 +217,36 @@ static tally_status omit_dropout(settings *s, const char *option, const char *ke
     return tally_settings_set_from(s, spec->origin, NULL, key, "0");
 }
 
-static tally_status inherit_supervised(settings *run, const json_t *description)
+static tally_status inherit_supervised(settings *s, const json_t *description)
 {
     const json_t *stored = json_object_get(description, "options");
-    const bool has_model_dropout = gives_dropout(run, "model", "model.dropout");
-    const bool has_adapter_dropout = gives_dropout(run, "adapter", "adapter.dropout");
+    const bool has_model_dropout = gives_dropout(s, "model", "model.dropout");
+    const bool has_adapter_dropout = gives_dropout(s, "adapter", "adapter.dropout");
     const char *data = tally_json_text_at(stored, "data");
 
     /* It only decides the source of a given path. */
-    if (tally_settings_winner(run, "data") &&
+    if (tally_settings_winner(s, "data") &&
         tally_spec_member(&tally_source_family, data))
-        TALLY_TRY(set_inherited(run, "data", data));
-    TALLY_TRY(inherit_model(run, stored));
-    if (tally_settings_winner(run, "loss") ||
-        sets_key_of(run, tally_json_text_at(stored, "loss")))
-        TALLY_TRY(inherit(run, stored, "loss", (key_filter){0}));
-    TALLY_TRY(plan_resolve(run));
-    if (needs_base_model(stored)) TALLY_TRY(inherit_base_hash(run, stored));
-    if (!has_model_dropout) TALLY_TRY(omit_dropout(run, "model", "model.dropout"));
-    if (!has_adapter_dropout)
-        TALLY_TRY(omit_dropout(run, "adapter", "adapter.dropout"));
-    TALLY_TRY(inherit_unnamed_loss(run, stored));
-    return inherit_data(run, description);
+        TALLY_TRY(set_inherited(s, "data", data));
+    TALLY_TRY(inherit_model(s, stored));
+    if (tally_settings_winner(s, "loss") ||
+        sets_key_of(s, tally_json_text_at(stored, "loss")))
+        TALLY_TRY(inherit(s, stored, "loss", NULL));
+    TALLY_TRY(plan_resolve(s));
+    if (needs_base_model(stored)) TALLY_TRY(inherit_base_hash(s, stored));
+    if (!has_model_dropout) TALLY_TRY(omit_dropout(s, "model", "model.dropout"));
+    if (!has_adapter_dropout) TALLY_TRY(omit_dropout(s, "adapter", "adapter.dropout"));
+    TALLY_TRY(inherit_unnamed_loss(s, stored));
+    return inherit_data(s, description);
 }
 
-tally_status request_inherit(settings *run, const json_t *description)
+tally_status plan_prepare(settings *s, const json_t *start)
 {
-    const json_t *stored = json_object_get(description, "options");
+    const json_t *stored = json_object_get(start, "options");
 
+    TALLY_TRY(request_keep_flags(s));
     if (stored)
-        TALLY_TRY(has_players(run) ? inherit(run, stored, "game", (key_filter){0})
-                                   : inherit_supervised(run, description));
-    return TALLY_OK;
+        TALLY_TRY(has_players(s) ? inherit(s, stored, "game", NULL)
+                                 : inherit_supervised(s, start));
+    return plan_resolve(s);
 }

@@ -346,30 +346,16 @@ static tally_status add_preprocessing(settings *s)
                   *model = tally_settings_winner(s, "model");
     const tally_about *source =
         data ? tally_spec_member(&tally_source_family, data->value) : NULL;
-    char pairs[256], spec[TALLY_SPEC_MOST], key[TALLY_LABEL_MOST], *rest = pairs;
+    char pairs[256], spec[TALLY_SPEC_MOST];
     tally_pretrained_config c;
-    size_t used = 0, added = 0;
 
     if (!source || !model ||
         !tally_classifier_of(model->value, &c, &(tally_classifier){0}) ||
         c.architecture->task != TALLY_CLASSIFIES_IMAGES)
         return TALLY_OK;
     tally_classifier_image_options(&c.backbone, pairs, sizeof pairs);
-    tally_text_append(spec, sizeof spec, &used, "%s", source->name);
-    for (const char *pair; (pair = strsep(&rest, ",")) != NULL;) {
-        snprintf(key, sizeof key, "%.*s", (int)strcspn(pair, "="), pair);
-        if (tally_options_find(source, key) && !tally_spec_has_key(data->value, key))
-            tally_text_append(spec, sizeof spec, &used, "%c%s", added++ ? ',' : ':',
-                              pair);
-    }
-    const char *own = strchr(data->value, ':');
-
-    if (!added || (own && !tally_text_append(spec, sizeof spec, &used, ",%s", own + 1)))
-        return TALLY_OK;
-    const char *copy = tally_settings_keep(s, spec);
-
-    if (copy) s->at[data - s->at].value = copy;
-    return tally_arena_check(&s->texts, "option data");
+    snprintf(spec, sizeof spec, "%s:%s", source->name, pairs);
+    return tally_settings_add_keys(s, data, spec, (key_filter){0});
 }
 
 tally_status tally_config_detect_data(settings *s)

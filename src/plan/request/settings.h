@@ -231,6 +231,17 @@ bool tally_config_is_default(const char *name, const char *value);
 /* What a number of a resolved run would be if neither a setting nor the strategy gave it. */
 double tally_settings_implied_number(const settings *s, const char *name);
 
+/* ---- keys.c ---- */
+
+typedef struct key_filter {
+    const char *only, *except; /* names, separated by spaces; NULL: no restriction */
+    bool omits_defaults;
+} key_filter;
+
+/* Gives x the keys of another spec that it lacks, if both name the same member.  Either may be NULL. */
+tally_status tally_settings_add_keys(settings *s, const setting *x, const char *other,
+                                     key_filter filter);
+
 /* ---- strategy.c ---- */
 
 /* The options that a strategy may set, by their names in tally_config; ends with NULL. */
