@@ -5,7 +5,6 @@
 #include "base/text.h"
 #include "plan/method/auto_options.h"
 #include "plan/plan.h"
-#include "plan/store/describe.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -29,10 +28,10 @@ static void write_value(const settings *s, const char *preset, preset_value *v)
 
 /* Returns false if the strategy does not set the option. */
 static bool describe(const tally_about *strategy, const settings *request,
-                     const json_t *options, preset_value *v)
+                     preset_value *v)
 {
     const char *preset = tally_strategy_value(strategy, v->option);
-    const bool follows_facts = json_is_null(json_object_get(options, v->option));
+
     size_t used = 0;
 
     if (auto_is_requested(request) && auto_sets(v->option))
@@ -40,10 +39,8 @@ static bool describe(const tally_about *strategy, const settings *request,
     if (strcmp(v->option, "consistency") == 0 && tally_derived_find(request, v->option))
         preset = tally_settings_option(v->option)->initial;
     if (!preset) return false;
-    write_value(request,
-                follows_facts && !tally_settings_family(v->option) ? "derived" : preset,
-                v);
-    if (follows_facts && strchr(preset, ':'))
+    write_value(request, tally_settings_family(v->option) ? preset : "derived", v);
+    if (tally_strategy_value(strategy, "mix") && strchr(preset, ':'))
         tally_text_append(v->note, sizeof v->note, &used,
                           "the recipe adapts it to a short run");
     if (strcmp(v->text, preset) != 0)
@@ -57,19 +54,18 @@ size_t plan_describe_preset(const tally_about *strategy,
 {
     static const char *const names[PRESET_VALUES_MAX] = {
         "trainer", "consistency", "mix", "outer", "exchange", "codec", "rule", "rate"};
-    json_auto_t *options = NULL;
-    settings request = {0};
+
+    SCOPED_SETTINGS request = {0};
     size_t count = 0;
 
     if (tally_settings_set(&request, "strategy", strategy->name) ||
-        plan_prepare(&request, NULL) ||
-        plan_describe(&request, &request, false, &options))
+        plan_prepare(&request, NULL))
         tally_error_clear(); /* the preset is then shown as it is */
     for (size_t i = 0; i < PRESET_VALUES_MAX; i++) {
         values[count] = (preset_value){.option = names[i]};
-        count += describe(strategy, &request, options, &values[count]);
+        count += describe(strategy, &request, &values[count]);
     }
-    tally_settings_close(&request);
+
     return count;
 }
 

@@ -6,11 +6,9 @@
 
 #include "base/aliases.h"
 #include "base/option.h"
+#include "plan/plan.h"
 #include "plan/request/names.h"
 #include "plan/request/settings.h"
-#include "plan/store/describe.h"
-#include "run/config/config.h"
-#include "run/plan/request.h"
 
 #include <string.h>
 
@@ -51,26 +49,26 @@ bool cli_data_defaults_has(const char *option)
     return false;
 }
 
-static tally_status resolve(tally_run *run, size_t row, json_t **options)
+static tally_status resolve(settings *request, size_t row)
 {
-    TALLY_TRY(tally_run_set(run, "data", rows[row].data));
-    if (rows[row].model) TALLY_TRY(tally_run_set(run, "model", rows[row].model));
-    if (rows[row].adapter) TALLY_TRY(tally_run_set(run, "adapter", rows[row].adapter));
-    TALLY_TRY(request_prepare(run));
-    return plan_describe(run->config, run->config, false, options);
+    TALLY_TRY(tally_settings_set(request, "data", rows[row].data));
+    if (rows[row].model)
+        TALLY_TRY(tally_settings_set(request, "model", rows[row].model));
+    if (rows[row].adapter)
+        TALLY_TRY(tally_settings_set(request, "adapter", rows[row].adapter));
+    return plan_prepare(request, NULL);
 }
 
-/* open: has null for the options that the size of the data decides. */
-static void print_row(FILE *to, const tally_run *run, const json_t *open)
+static void print_row(FILE *to, const settings *request)
 {
-    const tally_selection *s = &((const settings *)run->config)->selection;
+    const tally_selection *s = &request->selection;
     char value[TALLY_OPTION_TEXT_MOST], cell[TALLY_OPTION_TEXT_MOST + 1];
 
     for (size_t k = 0; k < COLUMNS; k++) {
         const char *name = columns[k].option;
         const tally_choice *c = tally_selection_option(s, name);
 
-        tally_options_get(&tally_config_about, run->options, name, value);
+        tally_options_get(&tally_config_about, request->resolved, name, value);
         if (c->member)
             snprintf(cell, sizeof cell, "%s",
                      tally_member_label(tally_settings_family(name), c->member->name));
@@ -79,7 +77,8 @@ static void print_row(FILE *to, const tally_run *run, const json_t *open)
             snprintf(cell, sizeof cell, "*");
         else
             snprintf(cell, sizeof cell, "%s%s", value,
-                     json_is_null(json_object_get(open, name)) ? "*" : "");
+                     tally_config_field_is_of(name, "rate warmup batch epochs") ? "*"
+                                                                                : "");
         fprintf(to, " %-*s", columns[k].width, cell);
     }
     fputc('\n', to);
@@ -95,14 +94,13 @@ void cli_data_defaults_print(FILE *to)
                 tally_flag_label(columns[k].option, label));
     fputc('\n', to);
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
-        json_auto_t *open = NULL;
-        tally_run run = {0};
 
-        if (!resolve(&run, i, &open)) {
+        SCOPED_SETTINGS request = {0};
+
+        if (!resolve(&request, i)) {
             fprintf(to, "  %-*s", TITLE_WIDTH, rows[i].title);
-            print_row(to, &run, open);
+            print_row(to, &request);
         }
-        tally_config_close(&run);
     }
     fputs(
         "  * Derived from the data, the model, the strategy and the ranks.  A value that\n"

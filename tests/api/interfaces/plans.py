@@ -95,7 +95,7 @@ class Plans(unittest.TestCase):
         flags = f"{SPARSE} --model mlp:hidden=8"
         first = program(flags)
         bare = shutil.copy(max(first.glob("checkpoints/step-*")) / "weights.safetensors", "bare.safetensors")
-        self.assertEqual(plan(program(f"{flags} --init-from {bare}"))["model"], plan(first)["model"])
+        self.assertEqual(plan(program(f"{SPARSE} {BAG} --init-from {bare}"))["model"], plan(first)["model"])
 
     def test_resume_on_other_ranks(self):
         for flags in "--strategy vote", "--strategy pdadmm", "--global-batch-size 48":

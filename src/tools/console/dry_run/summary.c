@@ -4,6 +4,7 @@
 
 #include "base/option.h"
 #include "base/text.h"
+#include "plan/method/auto_options.h"
 #include "plan/method/derived.h"
 #include "plan/plan.h"
 #include "plan/request/names.h"
@@ -200,7 +201,7 @@ static bool is_read(const settings *plan, const json_t *options, const char *nam
     snprintf(option, sizeof option, "%.*s", (int)strcspn(name, "."), name);
     const tally_choice *c = tally_selection_option(&plan->selection, option);
 
-    if (!c || (c->given && !json_object_get(options, "exchange"))) return true;
+    if (!c || (c->given && auto_is_requested(plan))) return true;
     if (tally_config_field_is_of(name, "pipeline_compression")) return o->pipeline > 1;
     if (tally_config_field_is_of(name, "rate_reference"))
         return c->read && o->rate_scaling;
@@ -244,8 +245,7 @@ void cli_summary_print_run_file(FILE *to, const tally_run *given, json_t *option
             const char *origin = has_data ? origin_of(c, opened, buffer) : NULL;
 
             print_derived(to, flag, text,
-                          origin ? origin
-                                 : "a default that follows the size of the data");
+                          origin ? origin : "a default that may follow the data");
             mention_keys(to, options, name);
         }
     }
