@@ -44,10 +44,10 @@ static tally_status run_doctor(cli_failure *failure, int count, char *const *wor
         CLI_LAST_FLAGS(&help),
     };
     const cli_grammar grammar = {"tally doctor", flags, takes_nothing, false};
-    tally_run run = {0};
+    SCOPED_SETTINGS request = {0};
 
     tally_report_on_signal();
-    j.asked = cli_arguments_read(&grammar, count, words, &run);
+    j.asked = cli_arguments_read(&grammar, count, words, &request);
     if (help) {
         print_help(flags);
         return TALLY_OK;

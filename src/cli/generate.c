@@ -26,57 +26,57 @@
 #include <string.h>
 #include <unistd.h>
 
-typedef struct settings {
+typedef struct generate_options {
     char *prompt, *chat, *system, *template, *template_arguments, *tools, *adapter,
         *model, *quantize;
     uint64_t tokens, top_k, seed, threads;
     double temperature, top_p;
     int kv_cache; /* a tally_kv_cache_use */
-} settings;
+} generate_options;
 
 static const tally_option options[] = {
-    TALLY_OPTION(TEXT, settings, prompt, NULL, NULL,
+    TALLY_OPTION(TEXT,  generate_options, prompt, NULL, NULL,
                  "the text to continue; not set: the start of a line"),
-    TALLY_OPTION(TEXT, settings, chat, NULL, NULL,
+    TALLY_OPTION(TEXT,  generate_options, chat, NULL, NULL,
                  "a user's message to answer, in the model's chat format"),
-    TALLY_OPTION(TEXT, settings, system, NULL, NULL, "the system message of --chat"),
+    TALLY_OPTION(TEXT,  generate_options, system, NULL, NULL, "the system message of --chat"),
     TALLY_OPTION(
-        TEXT, settings, template, NULL, NULL,
+        TEXT,  generate_options, template, NULL, NULL,
         "chat format, such as chatml, or a Jinja file; not set: the run's or the model's"),
     TALLY_OPTION(
-        TEXT, settings, template_arguments, NULL, NULL,
+        TEXT,  generate_options, template_arguments, NULL, NULL,
         "variables of the chat template, as in enable_thinking=false, joined by +"),
-    TALLY_OPTION(TEXT, settings, tools, NULL, NULL,
+    TALLY_OPTION(TEXT,  generate_options, tools, NULL, NULL,
                  "a JSON file with a list of the tools that the model may call"),
-    TALLY_OPTION(COUNT, settings, tokens, "500", "[1, inf)",
+    TALLY_OPTION(COUNT,  generate_options, tokens, "500", "[1, inf)",
                  "maximum number of tokens to generate"),
-    TALLY_OPTION(REAL, settings, temperature, "0.8", "[0, inf)",
+    TALLY_OPTION(REAL,  generate_options, temperature, "0.8", "[0, inf)",
                  "sampling temperature; 0: greedy decoding"),
-    TALLY_OPTION(COUNT, settings, top_k, "0", "[0, inf)",
+    TALLY_OPTION(COUNT,  generate_options, top_k, "0", "[0, inf)",
                  "sample from the k most probable tokens; 0: from all"),
-    TALLY_OPTION(REAL, settings, top_p, "1", "(0, 1]",
+    TALLY_OPTION(REAL,  generate_options, top_p, "1", "(0, 1]",
                  "nucleus sampling: from the most probable tokens that have this "
                  "probability in sum"),
-    TALLY_OPTION(COUNT, settings, seed, "1", "[0, inf)", "random seed of sampling"),
-    TALLY_OPTION(CHOICE, settings, kv_cache, "auto", "auto|on|off",
+    TALLY_OPTION(COUNT,  generate_options, seed, "1", "[0, inf)", "random seed of sampling"),
+    TALLY_OPTION(CHOICE,  generate_options, kv_cache, "auto", "auto|on|off",
                  "use the KV cache; auto: if the model supports it"),
-    TALLY_OPTION(TEXT, settings, adapter, NULL, NULL,
+    TALLY_OPTION(TEXT,  generate_options, adapter, NULL, NULL,
                  "a PEFT folder with an adapter for a Hugging Face model"),
-    TALLY_OPTION(TEXT, settings, quantize, NULL, NULL,
+    TALLY_OPTION(TEXT,  generate_options, quantize, NULL, NULL,
                  "quantize a Hugging Face model while loading: q8 or q4"),
-    TALLY_OPTION(TEXT, settings, model, NULL, NULL,
+    TALLY_OPTION(TEXT,  generate_options, model, NULL, NULL,
                  "where the run's base model is now, if it was moved"),
-    TALLY_OPTION(COUNT, settings, threads, "0", "[0, 256]",
+    TALLY_OPTION(COUNT,  generate_options, threads, "0", "[0, 256]",
                  "compute threads; 0: automatic"),
     TALLY_END};
 
 static const tally_about about = {
-    .name = "generate", .options = options, .options_size = sizeof(settings)};
+    .name = "generate", .options = options, .options_size = sizeof( generate_options)};
 
 static const char command[] = "tally generate";
 
 typedef struct job {
-    settings *settings; /* owned */
+     generate_options *settings; /* owned */
     const char *run;
     bool help, quiet;
 } job;
@@ -267,7 +267,7 @@ static tally_status add_tools(json_t *arguments, const char *path)
 }
 
 /* They replace those that the run was trained with. */
-static tally_status set_template_arguments(const settings *s, tally_tokens *t)
+static tally_status set_template_arguments(const generate_options *s, tally_tokens *t)
 {
     json_auto_t *arguments = NULL;
     tally_chat chat;
@@ -284,7 +284,7 @@ static tally_status set_template_arguments(const settings *s, tally_tokens *t)
 
 static tally_status write_text(const job *j, tally_inference *model)
 {
-    const settings *w = j->settings;
+    const generate_options *w = j->settings;
     const tally_generation generation = {.prompt = w->prompt,
                                          .tokens = w->tokens,
                                          .temperature = w->temperature,
@@ -316,7 +316,7 @@ static tally_status write_text(const job *j, tally_inference *model)
 }
 
 /* One token of a small model is too little work for several threads. */
-static size_t threads_for(const settings *s, const tally_inference *model)
+static size_t threads_for(const generate_options *s, const tally_inference *model)
 {
     if (s->threads) return (size_t)s->threads;
     return model->info.parameters < 20000000

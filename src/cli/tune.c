@@ -9,7 +9,6 @@
 #include "data/messages/advice.h"
 #include "plan/plan.h"
 #include "plan/request/settings.h"
-#include "run/config/config.h"
 #include "run/plan/request.h"
 #include "tools/console/arguments.h"
 #include "tools/console/command.h"
@@ -27,13 +26,12 @@ typedef struct arguments {
 } arguments;
 
 /* A resumed search may override only where and how it runs. */
-static tally_status check_overrides(const tally_run *asked)
+static tally_status check_overrides(const settings *s)
 {
     static const char *const may[] = {"comm", "threads", "timeout", "patience"};
-    const settings *s = asked->config;
     char label[TALLY_LABEL_MOST];
 
-    for (size_t i = 0; s && i < s->count; i++) {
+    for (size_t i = 0; i < s->count; i++) {
         bool found = false;
 
         for (size_t k = 0; k < sizeof may / sizeof *may; k++)
@@ -50,7 +48,7 @@ static tally_status check_overrides(const tally_run *asked)
 static tally_status read_record(arguments *a)
 {
     tune_plan *plan = &a->job.plan;
-    tally_run overrides = plan->asked;
+    settings overrides = plan->asked;
 
     TALLY_TRY(check_overrides(&overrides));
     if (a->vary[0] || a->together || plan->out)
@@ -61,13 +59,13 @@ static tally_status read_record(arguments *a)
     plan->out = a->resume;
     TALLY_TRY(tune_record_read(&a->record, a->resume));
     plan->record = a->record;
-    plan->asked = (tally_run){0};
+    plan->asked = (settings){0};
     tally_status status = plugins_explain(tune_record_take(plan, a->record), a->record);
     if (!status) cli_plugins_compare(a->record);
-    const settings *s = overrides.config;
-    for (size_t i = 0; s && !status && i < s->count; i++)
-        status = tally_run_set(&plan->asked, s->at[i].name, s->at[i].value);
-    tally_config_close(&overrides);
+    const settings *s = &overrides;
+    for (size_t i = 0; !status && i < s->count; i++)
+        status = tally_settings_set(&plan->asked, s->at[i].name, s->at[i].value);
+    tally_settings_close(&overrides);
     return status;
 }
 
@@ -130,10 +128,9 @@ static tally_status read_plan(arguments *a)
         if (!plan->search) plan->search = "gaussian";
     }
     TALLY_TRY(check_search(plan->search));
-    TALLY_TRY(a->resume ? run_plan_resolve(&plan->asked)
-                        : request_prepare(&plan->asked));
+    TALLY_TRY(a->resume ? plan_resolve(&plan->asked) : request_prepare(&plan->asked));
     /* A search stores its --comm, so every resume would repeat the fault. */
-    if (tally_spec_has_key(plan->asked.options->comm, "fault"))
+    if (tally_spec_has_key(plan->asked.resolved->comm, "fault"))
         return TALLY_FAIL(
             OPTION, "tally tune takes no simulated fault; use it with tally train");
     return TALLY_OK;
@@ -195,10 +192,10 @@ static tally_status run_tune(cli_failure *failure, int count, char *const *words
         print_help(flags);
     } else {
         if (!a.job.asked) a.job.asked = read_plan(&a);
-        status = tally_launch(a.job.asked ? "auto" : a.job.plan.asked.options->comm,
+        status = tally_launch(a.job.asked ? "auto" : a.job.plan.asked.resolved->comm,
                               tune_search_run, &a.job);
     }
-    tally_config_close(&a.job.plan.asked);
+    tally_settings_close(&a.job.plan.asked);
     json_decref(a.record);
     return status;
 }

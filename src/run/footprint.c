@@ -16,7 +16,6 @@
 #include "plan/recipe/recipe.h"
 #include "plan/request/settings.h"
 #include "run/checkpoint/policy.h"
-#include "run/config/config.h"
 #include "run/health/binding.h"
 #include "run/internals.h"
 #include "run/memory/fit.h"
@@ -180,24 +179,25 @@ static memory_limits limits_of(const tally_run *planned)
 uint64_t tally_footprint_max_micro_batch(const tally_run *run, const plan_facts *facts)
 {
     uint64_t max = UINT64_MAX;
-    tally_run plan, planned = *run;
+    SCOPED_SETTINGS plan = {0};
+    tally_run planned = *run;
     const tally_comm *host;
 
     if (run->like || run->objective || !(facts->rows > 0) ||
         !memory_plan_applies(run->options) || !plan_may_divide_batch(run->config) ||
         !tally_footprint_represents_process(run) || !has_large_activations(run, facts))
         return max;
-    if (!run_plan_compute(run, facts, NULL, &plan) &&
-        memory_plan_applies(plan.options)) {
-        planned.config = plan.config;
-        planned.options = plan.options;
-        planned.workers = (int)recipe_of(plan.config, facts).workers;
+    if (!plan_compute(run->config, facts, NULL, &plan) &&
+        memory_plan_applies(plan.resolved)) {
+        planned.config = &plan;
+        planned.options = plan.resolved;
+        planned.workers = (int)recipe_of(&plan, facts).workers;
         const memory_job job = job_to_check(&planned, &host);
 
         if (memory_fit_micro_batch(&job, host, limits_of(&planned), &max))
             max = UINT64_MAX;
     }
-    tally_config_close(&plan);
+
     tally_error_clear();
     return max;
 }

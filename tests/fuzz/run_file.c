@@ -11,10 +11,10 @@
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t count)
 {
     const char *path = input_file(bytes, count);
-    tally_run run = {0};
+    settings run = {0};
 
     if (cli_arguments_read_file(path, &run))
         assert(strstr(tally_error_sentence(), path));
-    tally_run_close(&run);
+    tally_settings_close(&run);
     return 0;
 }

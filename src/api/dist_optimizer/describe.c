@@ -54,7 +54,7 @@ tally_status tally_dist_optimizer_describe(tally_dist_optimizer *o, uint64_t ste
 
     for (const tally_choice *c = s->at; !failed && c < s->at + s->count; c++)
         if (c->read && c->member)
-            failed = add_keys(options, given, o->request.config, c) ||
+            failed = add_keys(options, given, &o->request, c) ||
                      add_capabilities(capabilities, s, c);
     if (!failed) *json = json_dumps(method, JSON_COMPACT);
     return *json ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory to describe the method");

@@ -86,7 +86,7 @@ tally_status tally_dist_optimizer_set(tally_dist_optimizer *o, const char *name,
             "exchange, compression, aggregate, bucket, seed, stall_timeout, timeout, "
             "output, log_every, trace and trace_spans",
             name);
-    return tally_run_set(&o->request, name, value);
+    return tally_settings_set(&o->request, name, value);
 }
 
 tally_status tally_dist_optimizer_derive(tally_dist_optimizer *o, uint64_t steps,
@@ -298,7 +298,7 @@ void tally_dist_optimizer_close(tally_dist_optimizer *o)
     if (shares_watch) tally_watch_close(o->comm); /* which may be its last user */
     if (o->split) o->split->watch = NULL;
     tally_comm_close(o->split);
-    tally_config_close(&o->request);
+    tally_settings_close(&o->request);
     tally_state_close(&o->updates);
     tally_objective_close(&o->objective);
     free(o);

@@ -14,6 +14,7 @@
 #include "plan/cost/choice.h"
 #include "run/config/config.h"
 #include "train/server/server.h"
+#include "plan/request/settings.h"
 
 /* What differs between the synchronous trainer and the parameter server. */
 typedef struct dist_driver {
@@ -26,7 +27,7 @@ typedef struct dist_driver {
 extern const dist_driver dist_synchronous, dist_asynchronous;
 
 struct tally_dist_optimizer {
-    tally_run request; /* only the options that the program has set */
+    settings request; /* only the options that the program has set */
     tally_run run;
     tally_objective objective;   /* its `inner` is this optimizer */
     tally_objective_ops ops;     /* the driver sets the gradient */

@@ -36,7 +36,7 @@ static void describe(tally_dist_optimizer *o, tally_program_state *state)
         .run = run,
         .optimizer = run->options->rule,
         .names_optimizer =
-            o->request.config && tally_settings_winner(o->request.config, "rule"),
+            tally_settings_winner(&o->request, "rule"),
         .parts = {{"rule", &run->rule.state},
                   {"exchange", &run->exchange.state},
                   {"aggregate", &run->exchange.aggregator.state},

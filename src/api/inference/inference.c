@@ -88,7 +88,7 @@ static tally_status read_published(tally_inference *m)
     TALLY_TRY(tally_run_set(&m->run, "data", "jsonl"));
     TALLY_TRY(tally_config_resolve(&m->run));
     TALLY_TRY(tally_config_hold(&m->run, &fits));
-    TALLY_TRY(tally_config_fit(&m->run));
+    TALLY_TRY(tally_config_fit(m->run.config));
     TALLY_TRY(tally_tokens_read(&m->tokens, m->path));
     TALLY_TRY(tally_adapter_folder(m->run.options->adapter, adapter));
     if (*adapter) TALLY_TRY(tally_chat_adopt(&m->tokens, adapter));

@@ -158,7 +158,7 @@ static void take_joined(supervisor *s, host *joined, const json_t *message)
                                             placement_options(&s->hosts, &placement))
                       : NULL;
 
-    const tally_config *o = s->job.settings.options;
+    const tally_config *o = s->job.settings.resolved;
     const double stall_timeout = s->job.trains && o->guard ? o->patience : 0;
 
     if (environment && awaits_host(s))

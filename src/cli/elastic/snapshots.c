@@ -12,7 +12,6 @@
 #include "plan/request/settings.h"
 #include "run/checkpoint/rewind/resume_point.h"
 #include "run/checkpoint/schedule/automatic_folder.h"
-#include "run/config/config.h"
 #include "run/elastic/support.h"
 #include "run/resume/first_start.h"
 
@@ -40,7 +39,7 @@ static bool names_pipe(const launch_request *r)
     return false;
 }
 
-static bool is_stored(const char *resume, const tally_run *request)
+static bool is_stored(const char *resume, const settings *request)
 {
     json_auto_t *description = NULL;
     resume_point point;
@@ -79,12 +78,12 @@ tally_status snapshots_apply(launch_request *r)
         return TALLY_OK;
     char nothing[] = "";
     cli_run_file unread = {.bytes = nothing};
-    __attribute__((cleanup(tally_config_close))) tally_run request = {0};
+    SCOPED_SETTINGS request = {0};
     training_flags flags;
 
     if (training_read(r, names_pipe(r) ? &unread : NULL, &flags, &request))
         r->has_snapshots = has_flag;
-    else if (tally_config_says(&request, "guard"))
+    else if (tally_settings_given(&request, "guard"))
         r->has_snapshots = elastic_asks_for_snapshots(&request);
     else
         r->has_snapshots = flags.resume && is_stored(flags.resume, &request);

@@ -10,7 +10,6 @@
 #include "plan/plan.h"
 #include "run/checkpoint/rewind/outputs.h"
 #include "run/checkpoint/rewind/resume_point.h"
-#include "run/config/config.h"
 #include "run/health/reproducibility.h"
 #include "run/plan/request.h"
 #include "run/resume/first_start.h"
@@ -21,7 +20,7 @@
 #include <string.h>
 
 tally_status training_read(const launch_request *r, cli_run_file *file,
-                           training_flags *flags, tally_run *request)
+                           training_flags *flags, settings *request)
 {
     cli_network network = {0};
     /* clang-format off */
@@ -54,10 +53,10 @@ tally_status training_read(const launch_request *r, cli_run_file *file,
         network.hosts ? "hosts" : "ranks-per-host");
 }
 
-tally_status training_check_options(const tally_run *request, bool has_several_ranks)
+tally_status training_check_options(const settings *request, bool has_several_ranks)
 {
     TALLY_TRY(run_check_reproducible(request));
-    return tally_config_check(request, has_several_ranks ? 2 : 1);
+    return tally_settings_check(request, has_several_ranks ? 2 : 1, false);
 }
 
 /* Otherwise the same path may name an unrelated run here. */
@@ -68,7 +67,7 @@ static bool uses_local_folder(const launch_plan *p)
     return p->request->sync;
 }
 
-static tally_status prepare_resumed(const char *resume, tally_run *request,
+static tally_status prepare_resumed(const char *resume, settings *request,
                                     json_t **description)
 {
     resume_point point;
@@ -78,10 +77,10 @@ static tally_status prepare_resumed(const char *resume, tally_run *request,
     TALLY_TRY(resume_point_read(&point, description, &is_pending));
     TALLY_TRY(request_prepare_resumed(request, resume, *description));
     TALLY_TRY(resume_point_mark(&point, request));
-    return run_plan_resolve(request);
+    return plan_resolve(request);
 }
 
-bool training_resolve(const launch_plan *p, cli_run_file *file, tally_run *request,
+bool training_resolve(const launch_plan *p, cli_run_file *file, settings *request,
                       json_t **description)
 {
     training_flags flags;
@@ -104,7 +103,7 @@ bool training_resolve(const launch_plan *p, cli_run_file *file, tally_run *reque
 bool training_wants_one_rank_per_host(const launch_plan *p)
 {
     const launch_request *r = p->request;
-    __attribute__((cleanup(tally_config_close))) tally_run request = {0};
+    SCOPED_SETTINGS request = {0};
     json_auto_t *description = NULL;
     tally_link_cost link;
 
@@ -114,15 +113,14 @@ bool training_wants_one_rank_per_host(const launch_plan *p)
          8 / link.beta > 24e9) ||
         !training_resolve(p, NULL, &request, &description))
         return false;
-    const tally_config *o = request.options;
+    const tally_config *o = request.resolved;
     const char *servers = tally_spec_value(NULL, o->trainer, "servers").at;
 
     if (description)
         return servers &&
                json_integer_value(json_object_get(description, "ranks_on_node_0")) == 1;
-    return auto_is_async(request.config) &&
-           !(servers && strtol(servers, NULL, 10) > 1) && !o->ranks &&
-           !tally_spec_has_key(o->trainer, "replay") &&
+    return auto_is_async(&request) && !(servers && strtol(servers, NULL, 10) > 1) &&
+           !o->ranks && !tally_spec_has_key(o->trainer, "replay") &&
            tally_config_is_default("attack", o->attack);
 }
 
@@ -134,7 +132,7 @@ static tally_status check_words(const launch_request *r)
     char nothing[] = "";
     cli_run_file unread = {.bytes = nothing};
     training_flags flags;
-    tally_run request = {0};
+    settings request = {0};
 
     if (r->dry_run) return TALLY_OK;
     for (size_t i = r->train_index; i < r->program.count; i++)
@@ -142,7 +140,7 @@ static tally_status check_words(const launch_request *r)
             return TALLY_OK;
     const tally_status status = training_read(r, &unread, &flags, &request);
 
-    tally_config_close(&request);
+    tally_settings_close(&request);
     /* Other values may name files that only the ranks see, as in a container. */
     if (status && tally_error_cause() == TALLY_CAUSE_USAGE) return status;
     tally_error_clear();
@@ -173,7 +171,7 @@ tally_status training_check(const launch_plan *p)
 {
     const launch_request *r = p->request;
     tally_status status = TALLY_OK;
-    tally_run request = {0};
+    settings request = {0};
     json_auto_t *description = NULL;
 
     TALLY_TRY(protect_host_files(r));
@@ -182,6 +180,6 @@ tally_status training_check(const launch_plan *p)
     if (training_resolve(p, NULL, &request, &description))
         status = training_check_options(
             &request, (p->ranks ? p->ranks : p->hosts.list.count) > 1);
-    tally_config_close(&request);
+    tally_settings_close(&request);
     return status;
 }

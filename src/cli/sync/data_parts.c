@@ -12,7 +12,6 @@
 #include "data/blocks/replay.h"
 #include "data/order/order.h"
 #include "plan/request/settings.h"
-#include "run/config/config.h"
 #include "run/data/order.h"
 #include "run/dry_run.h"
 #include "run/plan/request.h"
@@ -51,12 +50,11 @@ static int count_ranks(const launch_plan *p)
     return !p->request->ranks || p->request->ranks == slots ? (int)slots : 0;
 }
 
-static bool keeps_to_its_blocks(const tally_run *run)
+static bool keeps_to_its_blocks(const settings *s)
 {
     static const char *const words[] = {
         "pipeline", "balance",   "batch_shares",  "batch_schedule",       "ranks",
         "probe",    "estimator", "owned_samples", "pretrained_classifier"};
-    const settings *s = run->config;
     const setting *strategy = tally_settings_winner(s, "strategy");
 
     for (size_t i = 0; i < sizeof words / sizeof *words; i++)
@@ -151,7 +149,7 @@ static tally_status divide(const sync_job *job, tally_run *run)
 {
     tally_saved_schema earlier;
 
-    if (!run_follows_blocks(run) || !keeps_to_its_blocks(run)) return TALLY_OK;
+    if (!run_follows_blocks(run) || !keeps_to_its_blocks(run->config)) return TALLY_OK;
     TALLY_TRY(tally_saved_schema_find(&earlier, run));
     const tally_status status = run_open_sampler_alone(run, &earlier);
 
@@ -200,8 +198,8 @@ static bool may_divide(const sync_job *job)
         !count_ranks(job->plan) || in->files.manifest.count < TALLY_MANY_FILES ||
         !keeps_to_its_blocks(&in->run))
         return false;
-    return run_follows_blocks(&in->run) ||
-           (!tally_config_says(&in->run, "shards") &&
+    return tally_selection_has(&in->run.selection, "block_order") ||
+           (!tally_settings_given(&in->run, "shards") &&
             manifest_bytes(&in->files.manifest) >= MIN_DIVIDED_BYTES);
 }
 

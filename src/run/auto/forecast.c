@@ -21,7 +21,6 @@
 #include "plan/request/names.h"
 #include "run/auto/measurement.h"
 #include "run/auto/trial.h"
-#include "run/config/config.h"
 #include "run/internals.h"
 #include "run/step_cost.h"
 #include "train/common/observer.h"
@@ -119,10 +118,10 @@ static void find_better(run_forecast *f, const tally_run *run, auto_conditions *
     }
 }
 
-static auto_conditions conditions_of(const workload *load, const tally_run *request,
+static auto_conditions conditions_of(const workload *load, const settings *request,
                                      const tally_run *run)
 {
-    auto_conditions c = auto_conditions_of(request->config, run);
+    auto_conditions c = auto_conditions_of(request, run);
 
     c.timings.load = *load;
     c.job.sizes = load->sizes;
@@ -149,11 +148,11 @@ static void compare_with_one_host(run_forecast *f, const tally_run *run, double 
                          : solves_layers(run)
                              ? (double)run->options->batch
                              : (double)run->sampler.batch * run->workers;
-    __attribute__((cleanup(tally_config_close))) tally_run request = {0};
+    SCOPED_SETTINGS request = {0};
 
     if (!(f->load.per_sample > 0) || !has_workload(run) || run->comm->size == 1 ||
-        run->resume || tally_config_copy(&request, f->request, is_not_method) ||
-        run_plan_resolve(&request))
+        run->resume || tally_settings_copy(&request, f->request, is_not_method) ||
+        plan_resolve(&request))
         return;
     auto_conditions c = conditions_of(&f->load, &request, run);
 
@@ -163,7 +162,7 @@ static void compare_with_one_host(run_forecast *f, const tally_run *run, double 
 
     if (!isfinite(seconds)) return;
     f->one_host_seconds =
-        would_update_rows(f, run, request.options) ? 0 : start + seconds;
+        would_update_rows(f, run, request.resolved) ? 0 : start + seconds;
     if (warns(f) && run->options->pipeline == 1 && has_time_to_search(run->options) &&
         !is_oversubscribed(run))
         find_better(f, run, &c, start);
@@ -198,7 +197,7 @@ static void warn(const run_forecast *f, const tally_run *run)
         snprintf(advice, sizeof advice, "; they share %zu core%s", cores,
                  tally_text_plural(cores));
     } else if (b->flags[0]) {
-        const bool replaces = auto_fixed_flags(f->request->config, fixed, sizeof fixed);
+        const bool replaces = auto_fixed_flags(f->request, fixed, sizeof fixed);
 
         tally_text_append(
             advice, sizeof advice, &used,
@@ -444,7 +443,7 @@ void forecast_without_steps(run_forecast *f, const tally_run *run)
     f->first_step = run->step;
     f->seconds =
         run_internals_of(run)->choice.expected_seconds; /* of --strategy auto */
-    if (f->seconds > 0 && auto_is_async(f->request->config))
+    if (f->seconds > 0 && auto_is_async(f->request))
         measure(f, run); /* its explanation has no time on one host */
     if (!(f->seconds > 0) && (is_wanted(run) || run->comm->size == 1) &&
         measure(f, run))

@@ -6,6 +6,7 @@
 #define TALLY_RUN_AUTO_FORECAST_H
 
 #include "plan/cost/choice.h"
+#include "plan/request/settings.h"
 #include "run/auto/workload.h"
 #include "run/training/hooks.h"
 
@@ -15,7 +16,7 @@ enum {
 
 /* The caller sets the first field, and zeroes the others. */
 typedef struct run_forecast {
-    const tally_run *request; /* what the user said; resolved, not opened */
+    const settings *request; /* what the user said; resolved */
     step_hook hook;
     uint64_t first_step, window_step; /* of this process; of the steps that are timed */
     tally_spent window_spent;

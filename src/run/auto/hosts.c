@@ -20,9 +20,9 @@
 
 #include <stdlib.h>
 
-void auto_allow_fewer_hosts(tally_run *run)
+void auto_allow_fewer_hosts(settings *request)
 {
-    ((settings *)run->config)->job.allows_fewer_hosts = true;
+    request->job.allows_fewer_hosts = true;
 }
 
 bool auto_allows_fewer_hosts(const tally_run *run)

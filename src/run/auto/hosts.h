@@ -9,8 +9,10 @@
 
 #include "tally/run.h"
 
+#include "plan/request/settings.h"
+
 /* For a request or a run with settings, whose caller follows the steps above.  Local. */
-void auto_allow_fewer_hosts(tally_run *run);
+void auto_allow_fewer_hosts(settings *request);
 bool auto_allows_fewer_hosts(const tally_run *run);
 
 /* Whether this rank stays out.  Its run has no model. */

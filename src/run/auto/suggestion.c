@@ -33,7 +33,7 @@ static bool has_replicas_on_other_hosts(const tally_run *run)
     return (uint64_t)run->comm->nodes > run->options->pipeline;
 }
 
-void auto_suggest(const tally_run *run, const tally_run *given)
+void auto_suggest(const tally_run *run, const settings *given)
 {
     const double share = waiting_share(run);
     char fixed[AUTO_FLAGS_MAX] = "";
@@ -41,8 +41,7 @@ void auto_suggest(const tally_run *run, const tally_run *given)
     if (!(share > 0.5) || !has_replicas_on_other_hosts(run) ||
         auto_choice_of(run)->flags[0])
         return;
-    const bool replaces =
-        !run->resume && auto_fixed_flags(given->config, fixed, sizeof fixed);
+    const bool replaces = !run->resume && auto_fixed_flags(given, fixed, sizeof fixed);
 
     run_say(run,
             "%.0f %% of the training time was spent waiting for the network; try %s"

@@ -5,8 +5,10 @@
 
 #include "tally/run.h"
 
+#include "plan/request/settings.h"
+
 /* Tells the observer of --strategy auto if rank 0 of a finished run has waited for other hosts during more
- * than half of its training time.  given: what the user said; resolved, not opened. */
-void auto_suggest(const tally_run *run, const tally_run *given);
+ * than half of its training time.  given: what the user said; resolved. */
+void auto_suggest(const tally_run *run, const settings *given);
 
 #endif

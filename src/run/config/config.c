@@ -37,12 +37,11 @@ tally_status tally_run_set(tally_run *run, const char *name, const char *value)
     return tally_settings_set(run->config, name, value);
 }
 
-tally_status tally_config_copy(tally_run *to, const tally_run *from,
+tally_status tally_config_copy(tally_run *to, const settings *from,
                                bool (*wants)(const char *name))
 {
     TALLY_TRY(run_open_settings(to));
-    return from->config ? tally_settings_copy(to->config, from->config, wants)
-                        : TALLY_OK;
+    return tally_settings_copy(to->config, from, wants);
 }
 
 tally_status tally_config_take(tally_run *run, const json_t *options,
@@ -82,17 +81,6 @@ tally_status run_plan_resolve(tally_run *run)
     return run_show_options(run, plan_resolve(run->config));
 }
 
-tally_status run_plan_compute(const tally_run *request, const plan_facts *facts,
-                              const plan_candidate *candidate, tally_run *plan)
-{
-    *plan = (tally_run){.objective = request->objective,
-                        .resume = request->resume,
-                        .like = request->like};
-    TALLY_TRY(run_open_settings(plan));
-    return run_show_options(
-        plan, plan_compute(request->config, facts, candidate, plan->config));
-}
-
 void tally_config_close(tally_run *run)
 {
     if (!run->config) return;
@@ -127,13 +115,13 @@ tally_status tally_config_record(tally_run *run, const char *name, const char *v
     return tally_settings_record(run->config, name, value);
 }
 
-tally_status tally_config_fit(tally_run *run)
+tally_status tally_config_fit(settings *s)
 {
     char data[TALLY_SPEC_MOST];
     size_t length;
 
-    TALLY_TRY(tally_model_length(run->options->model, &length));
-    TALLY_TRY(tally_text_fit(run->options->data, &tally_model_family,
-                             run->options->model, length, data, sizeof data));
-    return tally_config_record(run, "data", data);
+    TALLY_TRY(tally_model_length(s->resolved->model, &length));
+    TALLY_TRY(tally_text_fit(s->resolved->data, &tally_model_family, s->resolved->model,
+                             length, data, sizeof data));
+    return tally_settings_record(s, "data", data);
 }

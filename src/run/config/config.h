@@ -6,8 +6,7 @@
 
 #include "tally/run.h"
 
-#include "plan/facts.h"
-#include "plan/method/candidate.h"
+#include "plan/request/settings.h"
 
 /* Creates run->config if it is NULL, and gives it what the program has set in the run's fields. */
 tally_status run_open_settings(tally_run *run);
@@ -20,14 +19,12 @@ static inline settings *run_settings(const tally_run *run)
 /* Points run->options to the options that a function has resolved, and returns that function's status. */
 tally_status run_show_options(tally_run *run, tally_status status);
 
-/* plan_resolve, plan_compute and tally_settings_check for runs. */
+/* plan_resolve and tally_settings_check for runs. */
 tally_status run_plan_resolve(tally_run *run);
-tally_status run_plan_compute(const tally_run *request, const plan_facts *facts,
-                              const plan_candidate *candidate, tally_run *plan);
 tally_status tally_config_check(const tally_run *run, int ranks);
 
-/* Adds the settings of another run that `wants` approves of (NULL: all), with their origins.  Local. */
-tally_status tally_config_copy(tally_run *to, const tally_run *from,
+/* Adds the settings that `wants` approves of (NULL: all), with their origins.  Local. */
+tally_status tally_config_copy(tally_run *to, const settings *from,
                                bool (*wants)(const char *name));
 
 /* run->options <- all options, checked, every member's options spelled out
@@ -47,9 +44,9 @@ tally_status tally_config_hold(tally_run *run, bool *fits);
 /* Sets a resolved option to what was found when the run was opened.  Local. */
 tally_status tally_config_record(tally_run *run, const char *name, const char *value);
 
-/* run->options->data, of a text whose rows have no length yet, <- with the one that the
+/* The data, of a text whose rows have no length yet, <- with the one that the
  * model reads.  Local. */
-tally_status tally_config_fit(tally_run *run);
+tally_status tally_config_fit(settings *s);
 
 /* Records what --validate came to on the open data: its size (data/holdout.h), and the
  * number of samples.  Local. */

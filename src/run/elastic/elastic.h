@@ -7,6 +7,7 @@
 #ifndef TALLY_RUN_ELASTIC_ELASTIC_H
 #define TALLY_RUN_ELASTIC_ELASTIC_H
 
+#include "plan/request/settings.h"
 #include "run/elastic/copies.h"
 #include "run/elastic/supervision.h"
 #include "run/training/hooks.h"
@@ -38,7 +39,7 @@ tally_status elastic_restore(elastic_run *e, tally_run *run, const tally_config 
 /* Then turns on --reproducible in a new run, unless `given` has that option, snapshots or real
  * ranks, and tells the supervisor what decides the bits on this host. */
 tally_status elastic_choose_kernels(const elastic_run *e, tally_run *run,
-                                    const tally_run *given);
+                                    const settings *given);
 
 tally_status elastic_begin(elastic_run *e, tally_run *run);
 

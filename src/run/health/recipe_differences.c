@@ -6,7 +6,6 @@
 #include "plan/plan.h"
 #include "plan/recipe/recipe.h"
 #include "plan/request/names.h"
-#include "run/config/config.h"
 #include "run/internals.h"
 
 #include <jansson.h>
@@ -51,12 +50,12 @@ static void compare(differences *d, const char *option, const char *key,
             *own ? own : "unset", *plain ? plain : "unset");
 }
 
-static void compare_option(differences *d, const tally_run *run, const tally_run *plain,
+static void compare_option(differences *d, const tally_run *run, const settings *plain,
                            const char *name)
 {
-    const settings *s = run->config, *t = plain->config;
+    const settings *s = run->config;
     const tally_choice *a = tally_selection_option(&s->selection, name),
-                       *b = tally_selection_option(&t->selection, name);
+                       *b = tally_selection_option(&plain->selection, name);
     char own[TALLY_OPTION_TEXT_MOST], other[TALLY_OPTION_TEXT_MOST];
 
     if (a->member && a->member == b->member) {
@@ -67,26 +66,26 @@ static void compare_option(differences *d, const tally_run *run, const tally_run
         return;
     }
     tally_options_get(&tally_config_about, run->options, name, own);
-    tally_options_get(&tally_config_about, plain->options, name, other);
+    tally_options_get(&tally_config_about, plain->resolved, name, other);
     if (run->options->steps && strcmp(name, "epochs") == 0) return;
-    if (run->options->steps && !plain->options->steps && strcmp(name, "steps") == 0)
-        snprintf(other, sizeof other, "--epochs %.0f", (double)plain->options->epochs);
+    if (run->options->steps && !plain->resolved->steps && strcmp(name, "steps") == 0)
+        snprintf(other, sizeof other, "--epochs %.0f", (double)plain->resolved->epochs);
     own[strcspn(own, ":")] = other[strcspn(other, ":")] = '\0';
     compare(d, name, "", own, other);
 }
 
 void run_print_recipe_differences(FILE *to, const tally_run *run)
 {
-    tally_run request = {.objective = run->objective}, plain = {0};
+    settings request = {0}, plain = {0};
     differences d = {to};
 
     if (!run->config || run->resume) return;
-    if (!tally_config_copy(&request, run, NULL) && remove_method(request.config) &&
-        !run_plan_compute(&request, &run_internals_of(run)->facts, NULL, &plain))
+    if (!tally_settings_copy(&request, run->config, NULL) && remove_method(&request) &&
+        !plan_compute(&request, &run_internals_of(run)->facts, NULL, &plain))
         for (const tally_option *o = tally_config_about.options; o->name; o++)
             if (tally_config_field_is_of(o->name, recipe_options))
                 compare_option(&d, run, &plain, o->name);
     tally_error_clear(); /* all-reduce may refuse an option of the method */
-    tally_config_close(&plain);
-    tally_config_close(&request);
+    tally_settings_close(&plain);
+    tally_settings_close(&request);
 }

@@ -37,9 +37,9 @@ static const char *describe(const tally_choice *c, const char *reason,
 }
 
 /* The first option that is not covered, with the reason; NULL if all are. */
-static const char *find_exclusion(const tally_run *run, char text[MAX_TEXT])
+static const char *find_exclusion(const settings *request, char text[MAX_TEXT])
 {
-    const tally_selection *s = &((const settings *)run->config)->selection;
+    const tally_selection *s = &request->selection;
 
     if (!tally_selection_has(s, "synchronous"))
         return describe(tally_selection_option(s, "trainer"),
@@ -52,7 +52,7 @@ static const char *find_exclusion(const tally_run *run, char text[MAX_TEXT])
 
         if (c) return describe(c, exclusions[i].reason, text);
     }
-    if (auto_is_requested(run->config) && !run->resume)
+    if (auto_is_requested(request) && !request->resume.is_resumed)
         return "--strategy auto: its choice follows timings";
     return NULL;
 }
@@ -63,12 +63,12 @@ static tally_status refuse(const char *exclusion)
     return TALLY_FAIL(OPTION, "--reproducible does not cover %s", exclusion);
 }
 
-tally_status run_check_reproducible(const tally_run *given)
+tally_status run_check_reproducible(const settings *given)
 {
-    const setting *flag = tally_settings_winner(given->config, "reproducible");
+    const setting *flag = tally_settings_winner(given, "reproducible");
     char text[MAX_TEXT];
 
-    if (!given->options->reproducible || !flag || flag->origin == TALLY_FROM_MANIFEST)
+    if (!given->resolved->reproducible || !flag || flag->origin == TALLY_FROM_MANIFEST)
         return TALLY_OK;
     return refuse(find_exclusion(given, text));
 }
@@ -80,7 +80,7 @@ tally_status run_open_reproducible(tally_run *run)
     if (!run->options->reproducible) return TALLY_OK;
     const char *exclusion =
         tally_reproducible_is_supported()
-            ? find_exclusion(run, text)
+            ? find_exclusion(run->config, text)
             : "this CPU or build: it needs AVX2 or NEON, and float weights";
     const bool is_elastic = supervision_find().launch > 0;
 

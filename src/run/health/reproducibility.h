@@ -5,9 +5,11 @@
 
 #include "tally/run.h"
 
+#include "plan/request/settings.h"
+
 /* Returns TALLY_OPTION if the user has given --reproducible with options whose result would
- * still depend on the machine.  given: resolved, not opened.  Local. */
-tally_status run_check_reproducible(const tally_run *given);
+ * still depend on the machine.  given: resolved.  Local. */
+tally_status run_check_reproducible(const settings *given);
 
 /* Fails likewise, and on a CPU without FMA; a resumed or elastic run only warns.  Local. */
 tally_status run_open_reproducible(tally_run *run);

@@ -11,15 +11,14 @@
 
 #include <string.h>
 
-tally_status request_prepare(tally_run *request)
+tally_status request_prepare(settings *request)
 {
     json_auto_t *description = NULL;
 
-    TALLY_TRY(run_open_settings(request));
-    const setting *start = tally_settings_winner(request->config, "start");
+    const setting *start = tally_settings_winner(request, "start");
 
     if (start) TALLY_TRY(tally_description_find(&description, start->value));
-    return run_show_options(request, plan_prepare(request->config, description));
+    return plan_prepare(request, description);
 }
 
 /* 0 for weights that are gone, or that belong to no run. */
@@ -49,20 +48,16 @@ static tally_status check_start(const settings *s)
         given->value);
 }
 
-tally_status request_prepare_resumed(tally_run *request, const char *folder,
+tally_status request_prepare_resumed(settings *request, const char *folder,
                                      const json_t *description)
 {
-    TALLY_TRY(run_open_settings(request));
-    TALLY_TRY(run_show_options(request,
-                               resume_command(request->config, folder, description)));
-    TALLY_TRY(check_start(request->config));
-    return ignored_flags_refuse(request->config, folder, description);
+    TALLY_TRY(resume_command(request, folder, description));
+    TALLY_TRY(check_start(request));
+    return ignored_flags_refuse(request, folder, description);
 }
 
-bool request_gives_optimizer_or_rate(const tally_run *request)
+bool request_gives_optimizer_or_rate(const settings *s)
 {
-    const settings *s = request->config;
-
     return (!tally_settings_winner(s, "recipe") ||
             strcmp(tally_settings_winner(s, "recipe")->value, "auto") == 0) &&
            (tally_settings_winner(s, "rule") || tally_settings_winner(s, "rate"));
@@ -77,19 +72,19 @@ tally_status request_prepare_program(tally_run *run)
 
     if (s->flags || run->like) return run_plan_resolve(run);
     s->job.keeps_ranks = true;
-    if (!run->resume) return request_prepare(run);
+    if (!run->resume) return run_show_options(run, request_prepare(s));
     TALLY_TRY(tally_description_find(&description, run->resume));
     if (!description) return run_plan_resolve(run);
     return run_show_options(
         run, request_resume_program(s, run->resume, description, run->comm->size));
 }
 
-tally_status request_hand_over(const tally_run *request, tally_run *run,
+tally_status request_hand_over(const settings *request, tally_run *run,
                                bool (*wants)(const char *name))
 {
     TALLY_TRY(tally_config_copy(run, request, wants));
     tally_footprint_allow(run);
     run_settings(run)->inherits_micro_batches =
-        tally_micro_batches_are_default(request->config);
+        tally_micro_batches_are_default(request);
     return TALLY_OK;
 }

@@ -1,33 +1,33 @@
 /* request.h — what a command asks for: its settings, each with its origin.
  *
- * A command reads its arguments into a run that is never opened, prepares it here, and hands it to
- * each rank.  All functions are local. */
+ * A command reads its arguments into settings, prepares them here, and hands them to each rank.  All functions are local. */
 
 #ifndef TALLY_RUN_PLAN_REQUEST_H
 #define TALLY_RUN_PLAN_REQUEST_H
 
 #include "plan/method/micro_batches.h"
+#include "plan/request/settings.h"
 #include "plan/resume/resume.h"
 #include "run/config/config.h"
 
 #include <jansson.h>
 
 /* Resolves the request for a new run, with the program's defaults and what --init-from passes on. */
-tally_status request_prepare(tally_run *request);
+tally_status request_prepare(settings *request);
 
 /* Resolves a run that is being opened, once run->resume is final.  The settings of a program are
  * prepared like those of a command. */
 tally_status request_prepare_program(tally_run *run);
 
 /* Whether it has --recipe auto, and gives the optimizer or the learning rate. */
-bool request_gives_optimizer_or_rate(const tally_run *request);
+bool request_gives_optimizer_or_rate(const settings *s);
 
 /* Gives a rank's run the settings that `wants` approves of (NULL: all). */
-tally_status request_hand_over(const tally_run *request, tally_run *run,
+tally_status request_hand_over(const settings *request, tally_run *run,
                                bool (*wants)(const char *name));
 
 /* resume_command, and the refusal of flags that could have no effect. */
-tally_status request_prepare_resumed(tally_run *request, const char *folder,
+tally_status request_prepare_resumed(settings *request, const char *folder,
                                      const json_t *description);
 
 #endif

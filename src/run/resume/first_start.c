@@ -88,10 +88,9 @@ tally_status first_start_find_part(const char *folder, bool *found)
     return TALLY_OK;
 }
 
-const char *first_start_output(const tally_run *request)
+const char *first_start_output(settings *s)
 {
-    settings *s = request->config;
-    const setting *given = s ? tally_settings_winner(s, "out") : NULL;
+    const setting *given = tally_settings_winner(s, "out");
     char buffer[TALLY_PATH_MOST];
 
     if (!given || !*given->value) return NULL;
@@ -100,40 +99,39 @@ const char *first_start_output(const tally_run *request)
     return path == buffer ? tally_settings_keep(s, buffer) : given->value;
 }
 
-tally_status first_start_auto_resume(tally_run *request, const char *folder,
+tally_status first_start_auto_resume(settings *request, const char *folder,
                                      bool resumes, const char **resume)
 {
     if (!folder || *resume) return TALLY_OK;
     if (!*folder) return TALLY_FAIL(OPTION, "--auto-resume needs the name of a folder");
     if (!first_start_output(request))
-        TALLY_TRY(tally_run_set(request, "out", tally_mirror_original(folder)));
-    ((settings *)request->config)->resume.is_auto_resumed = true;
+        TALLY_TRY(tally_settings_set(request, "out", tally_mirror_original(folder)));
+    request->resume.is_auto_resumed = true;
     if (resumes) *resume = first_start_output(request);
     return TALLY_OK;
 }
 
 /* Otherwise a mistyped folder would get a new run on the default data. */
-static bool names_problem(const tally_run *request)
+static bool names_problem(const settings *s)
 {
-    const settings *s = request->config;
     const setting *named = tally_settings_winner(s, "trainer");
     const tally_trainer_ops *trainer =
         named ? (const void *)tally_spec_member(&tally_trainer_family, named->value)
               : NULL;
 
-    return s->resume.is_auto_resumed || request->objective ||
+    return s->resume.is_auto_resumed || s->job.own_objective ||
            tally_settings_given(s, "data") || tally_settings_given(s, "task") ||
            (trainer && trainer->objective);
 }
 
-bool first_start_is_allowed(const tally_run *request, const char *resume)
+bool first_start_is_allowed(settings *request, const char *resume)
 {
     const char *out = resume ? first_start_output(request) : NULL;
 
     return out && is_same_path(out, resume) && names_problem(request);
 }
 
-tally_status first_start_decide(const tally_run *request, const char **resume)
+tally_status first_start_decide(settings *request, const char **resume)
 {
     bool found = false;
 

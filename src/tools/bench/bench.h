@@ -6,6 +6,7 @@
 #include "tally/exchange.h"
 
 #include "comm/tags.h"
+#include "plan/request/settings.h"
 #include "tools/console/arguments.h"
 #include "tools/console/failure.h"
 #include "tools/console/network/flags.h"
@@ -43,7 +44,7 @@ typedef struct bench_topic {
     const char *about, *examples;    /* for help; examples may be NULL */
     bool (*takes)(const char *name); /* which options of a run; NULL: none */
     /* Parses the flags' values; given: the options of a run among the words. */
-    tally_status (*read)(void *job, const tally_run *given);
+    tally_status (*read)(void *job, const settings *given);
     tally_status (*run)(tally_comm *c, const void *job); /* on every rank */
 } bench_topic;
 

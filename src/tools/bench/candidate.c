@@ -8,7 +8,6 @@
 #include "plan/corrections/admm_layout.h"
 #include "plan/method/validation.h"
 #include "plan/plan.h"
-#include "run/config/config.h"
 #include "run/internals.h"
 #include "run/plan/request.h"
 #include "tools/bench/compare.h"
@@ -21,30 +20,24 @@
 enum { DEFAULT_STEPS = 20 };
 
 /* pdADMM begins with a part of the layers, whose steps would pass for those of the model. */
-static tally_status skip_growth(tally_run *run)
+static tally_status skip_growth(settings *request)
 {
-    if (!tally_selection_has(&((const settings *)run->config)->selection,
-                             "parallel_admm") ||
-        tally_config_says(run, "trainer.grow"))
+    if (!tally_selection_has(&request->selection, "parallel_admm") ||
+        tally_settings_given(request, "trainer.grow"))
         return TALLY_OK;
-    TALLY_TRY(tally_run_set(run, "trainer.grow", "none"));
-    return run_plan_resolve(run);
+    TALLY_TRY(tally_settings_set(request, "trainer.grow", "none"));
+    return plan_resolve(request);
 }
 
 static tally_status resolve(bench_candidate *x, bool has_target)
 {
-    tally_run *run = &x->given;
+    settings *request = &x->given;
 
-    TALLY_TRY(request_prepare(run));
-    ((settings *)run->config)->isolates_rate = true;
-    if (!has_target) TALLY_TRY(skip_growth(run));
-    x->options = tally_config_json(run->options);
+    TALLY_TRY(request_prepare(request));
+    request->isolates_rate = true;
+    if (!has_target) TALLY_TRY(skip_growth(request));
+    x->options = tally_config_json(request->resolved);
     return x->options ? TALLY_OK : TALLY_FAIL(OPTION, "%s", tally_error_sentence());
-}
-
-static size_t count_settings(const tally_run *run)
-{
-    return run->config ? ((const settings *)run->config)->count : 0;
 }
 
 tally_status bench_candidate_read(bench_candidate *x, const bench_call *call,
@@ -56,9 +49,9 @@ tally_status bench_candidate_read(bench_candidate *x, const bench_call *call,
             f->text[i] = NULL;
     TALLY_TRY(cli_arguments_read(&call->grammar, call->count, call->words, &x->given));
     TALLY_TRY(cli_network_simulate(&call->network, &x->given));
-    x->entry.first = count_settings(&x->given);
+    x->entry.first = x->given.count;
     if (entry) TALLY_TRY(bench_compare_set(&x->given, entry));
-    x->entry.count = count_settings(&x->given) - x->entry.first;
+    x->entry.count = x->given.count - x->entry.first;
     return TALLY_OK;
 }
 
@@ -77,7 +70,7 @@ tally_status bench_candidate_open(bench_candidate *x, bench_call *call,
 {
     TALLY_TRY(bench_candidate_read(x, call, entry));
     TALLY_TRY(bench_candidate_resolve(x, call, has_target));
-    return x->refusal ? TALLY_OK : bench_check_steps(x->given.options);
+    return x->refusal ? TALLY_OK : bench_check_steps(x->given.resolved);
 }
 
 const char *bench_candidate_outcome(tally_status status)
@@ -90,7 +83,7 @@ const char *bench_candidate_outcome(tally_status status)
 bool bench_candidate_lacks_shared_data(const bench_candidate *x, const tally_run *run,
                                        tally_status status)
 {
-    const settings *s = x->given.config;
+    const settings *s = &x->given;
     const run_internals *in = run_internals_of(run);
 
     for (size_t i = x->entry.first; i < x->entry.first + x->entry.count; i++)
@@ -102,7 +95,7 @@ bool bench_candidate_lacks_shared_data(const bench_candidate *x, const tally_run
 void bench_candidate_close(bench_candidate *x)
 {
     json_decref(x->options);
-    tally_config_close(&x->given);
+    tally_settings_close(&x->given);
 }
 
 static tally_status set_count(tally_run *run, const char *name, uint64_t count)
@@ -114,10 +107,9 @@ static tally_status set_count(tally_run *run, const char *name, uint64_t count)
 }
 
 /* A benchmark on one host measures the pdADMM that a cluster runs. */
-static tally_status quantize_admm(const tally_run *given, const tally_comm *c,
-                                  tally_run *run)
+static tally_status quantize_admm(settings given, const tally_comm *c, tally_run *run)
 {
-    const recipe r = recipe_of(given->config, NULL);
+    const recipe r = recipe_of(&given, NULL);
 
     if (c->nodes > 1 || c->size == 1 || !plan_has_admm_recipe(&r) ||
         recipe_given(&r, "trainer.quantize").at || recipe_uses(&r, "trainer.check") ||
@@ -133,9 +125,9 @@ static tally_status open_run(const bench_candidate *x, tally_comm *c, uint64_t r
                              uint64_t steps, tally_run *run)
 {
     TALLY_TRY(request_hand_over(&x->given, run, NULL));
-    TALLY_TRY(set_count(run, "seed", x->given.options->seed + round));
+    TALLY_TRY(set_count(run, "seed", x->given.resolved->seed + round));
     if (steps) TALLY_TRY(set_count(run, "steps", steps));
-    TALLY_TRY(quantize_admm(&x->given, c, run));
+    TALLY_TRY(quantize_admm(x->given, c, run));
     return tally_run_open(run, c);
 }
 
@@ -143,8 +135,8 @@ tally_status bench_candidate_open_run(const bench_candidate *x, tally_comm *c,
                                       uint64_t round, tally_run *run)
 {
     if (x->refusal) tally_error_restore(&x->reason);
-    TALLY_TRY(tally_agree(c, x->refusal ? x->refusal
-                                        : tally_config_check(&x->given, c->size)));
+    TALLY_TRY(tally_agree(
+        c, x->refusal ? x->refusal : tally_settings_check(&x->given, c->size, false)));
     return open_run(x, c, round, 0, run);
 }
 
@@ -154,7 +146,7 @@ tally_status bench_candidate_start(const bench_candidate *x, tally_comm *c,
     TALLY_TRY(bench_candidate_open_run(x, c, round, run));
     if (extent->target) return tally_agree(c, bench_target_check(extent->target, run));
     if (extent->finishes) return TALLY_OK;
-    extent->steps = x->given.options->steps ? x->given.options->steps : DEFAULT_STEPS;
+    extent->steps = x->given.resolved->steps ? x->given.resolved->steps : DEFAULT_STEPS;
     const bench_rounds rounds = bench_rounds_of(run);
     const uint64_t needed = bench_rounds_min_steps(&rounds, extent->steps);
 

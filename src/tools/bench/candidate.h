@@ -4,12 +4,13 @@
 #define TALLY_TOOLS_BENCH_CANDIDATE_H
 
 #include "base/status.h"
+#include "plan/request/settings.h"
 #include "tools/bench/account.h"
 #include "tools/bench/bench.h"
 
 /* Shared by the ranks of a process. */
 typedef struct bench_candidate {
-    tally_run given;      /* only its options, as the user spelled them */
+    settings given;       /* as the user spelled them */
     tally_span entry;     /* which of their settings come from the entry */
     json_t *options;      /* owned: as text, which the call borrows */
     tally_status refusal; /* of resolving them */

@@ -40,7 +40,7 @@ tally_status bench_compare_next(const char **list, char entry[BENCH_ENTRY_MOST])
 }
 
 /* codec: the compressor that the entry names, whose own keys come first; or NULL. */
-static tally_status set_pair(tally_run *run, const char *entry,
+static tally_status set_pair(settings *request, const char *entry,
                              const tally_about *codec, char *pair)
 {
     char *equals = strchr(pair, '='), field[TALLY_LABEL_MOST],
@@ -60,12 +60,12 @@ static tally_status set_pair(tally_run *run, const char *entry,
     if (!bench_takes_run(field))
         return TALLY_FAIL(OPTION, "compare: %s: tally bench does not use %s", entry,
                           pair);
-    if (tally_run_set(run, pair, equals + 1))
+    if (tally_settings_set(request, pair, equals + 1))
         return TALLY_FAIL(OPTION, "compare: %s: %s", entry, tally_error_sentence());
     return TALLY_OK;
 }
 
-tally_status bench_compare_set(tally_run *run, const char *entry)
+tally_status bench_compare_set(settings *request, const char *entry)
 {
     size_t length = strcspn(entry, ":,");
     const char *at = entry + length;
@@ -76,12 +76,12 @@ tally_status bench_compare_set(tally_run *run, const char *entry)
                                    ? NULL
                                    : tally_spec_member(&tally_codec_family, part);
 
-    TALLY_TRY(tally_run_set(run, codec ? "codec" : "strategy", part));
+    TALLY_TRY(tally_settings_set(request, codec ? "codec" : "strategy", part));
     while (*at) {
         at++;
         length = strcspn(at, ",");
         snprintf(part, sizeof part, "%.*s", (int)length, at);
-        TALLY_TRY(set_pair(run, entry, codec, part));
+        TALLY_TRY(set_pair(request, entry, codec, part));
         at += length;
     }
     return TALLY_OK;

@@ -8,6 +8,8 @@
 
 #include "tally/run.h"
 
+#include "plan/request/settings.h"
+
 enum { BENCH_ENTRY_MOST = 256 };
 
 /* entry <- the first of *list, which moves on; *entry is 0 when there is none left.
@@ -16,7 +18,7 @@ tally_status bench_compare_next(const char **list, char entry[BENCH_ENTRY_MOST])
 
 /* The strategy of an entry, then its options, as on the command line.  Returns
  * TALLY_OPTION. */
-tally_status bench_compare_set(tally_run *run, const char *entry);
+tally_status bench_compare_set(settings *request, const char *entry);
 
 /* Returns TALLY_OPTION unless the value of --baseline is one entry. */
 tally_status bench_compare_check_baseline(const char *text);

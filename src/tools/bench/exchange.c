@@ -365,7 +365,7 @@ static tally_status on_rank(tally_comm *c, const void *context)
     return status;
 }
 
-static tally_status read_values(void *context, const tally_run *given)
+static tally_status read_values(void *context, const settings *given)
 {
     job *j = context;
 

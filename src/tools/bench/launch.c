@@ -11,7 +11,7 @@
 #include "base/text.h"
 #include "comm/collective/blocking.h"
 #include "comm/monitor/watch.h"
-#include "run/config/config.h"
+#include "plan/request/settings.h"
 #include "run/health/identity.h"
 #include "tools/bench/bench.h"
 #include "tools/console/help.h"
@@ -26,9 +26,9 @@ enum { TIMEOUT = 600 }; /* seconds in one wait: a repeat is shorter on any link 
 typedef struct launch {
     bench_call *call;
     void *job;
-    tally_status asked;  /* of reading the words; agreed on once there are ranks */
-    double timeout;      /* seconds in one wait that end the bench; 0: never */
-    tally_run simulator; /* owns the comm that the network flags describe */
+    tally_status asked; /* of reading the words; agreed on once there are ranks */
+    double timeout;     /* seconds in one wait that end the bench; 0: never */
+    settings simulator; /* owns the comm that the network flags describe */
 } launch;
 
 /* ---- on every rank ---- */
@@ -109,14 +109,14 @@ static tally_status simulate_network(launch *l)
 {
     bench_call *call = l->call;
 
-    TALLY_TRY(tally_run_set(&l->simulator, "comm", call->comm));
+    TALLY_TRY(tally_settings_set(&l->simulator, "comm", call->comm));
     TALLY_TRY(cli_network_simulate(&call->network, &l->simulator));
-    TALLY_TRY(tally_config_resolve(&l->simulator));
-    call->comm = l->simulator.options->comm;
+    TALLY_TRY(tally_settings_resolve(&l->simulator));
+    call->comm = l->simulator.resolved->comm;
     return TALLY_OK;
 }
 
-static tally_status read_values(launch *l, const tally_run *given)
+static tally_status read_values(launch *l, const settings *given)
 {
     bench_call *call = l->call;
 
@@ -147,19 +147,19 @@ tally_status bench_launch(bench_call *call, const cli_flag *flags, void *job)
     const bench_topic *topic = call->topic;
     const char *fallback = call->comm;
     launch l = {.call = call, .job = job, .timeout = TIMEOUT};
-    tally_run given = {0};
+    settings given = {0};
 
     call->grammar =
         (cli_grammar){topic->command, flags, topic->takes ? topic->takes : takes_none,
                       call->run_file != NULL, call->run_file};
     l.asked = cli_arguments_read(&call->grammar, call->count, call->words, &given);
     if (!l.asked && !call->help) l.asked = read_values(&l, &given);
-    tally_config_close(&given);
+    tally_settings_close(&given);
     if (call->help) print_help(call);
     const tally_status status =
         call->help ? TALLY_OK
                    : tally_launch(l.asked ? fallback : call->comm, on_rank, &l);
 
-    tally_config_close(&l.simulator);
+    tally_settings_close(&l.simulator);
     return status;
 }

@@ -467,7 +467,7 @@ static tally_status read_baseline(job *j)
     return bench_candidate_resolve(&j->baseline, &j->call, judges_quality(j));
 }
 
-static tally_status read_values(void *context, const tally_run *given)
+static tally_status read_values(void *context, const settings *given)
 {
     job *j = context;
 

@@ -19,7 +19,6 @@
 #include "plan/request/names.h"
 #include "plan/request/settings.h"
 #include "run/checkpoint/rewind/outputs.h"
-#include "run/config/config.h"
 #include "tools/console/plugin/flag.h"
 #include "tools/console/run_file/file_value.h"
 
@@ -36,22 +35,20 @@ typedef struct reader {
     tally_stream file; /* as people save it: UTF-16 and any line end too */
     const char *path;
     int line;           /* the one read last, from 1 */
-    int settings;       /* so far */
+    int count;          /* of settings so far */
     char section[64];   /* of the last [NAME] line */
     char derived[1024]; /* the rest of such a comment in the last line, or "" */
     char deleted[256];  /* the deleted keys so far, each after ", " */
     bool is_refused;    /* for one of them */
-    tally_run *run;
+    settings *request;
 } reader;
 
 /* Of a flag that is given again the last counts; samples may be changed in several ways,
  * and several things be measured, so that --augment and --probe add to themselves.
  * where: the line of a run file; NULL: the command line. */
-static tally_status set(tally_run *run, const char *where, const char *name,
+static tally_status set(settings *s, const char *where, const char *name,
                         const char *value)
 {
-    TALLY_TRY(run_open_settings(run));
-    settings *s = run->config;
     const tally_origin origin = where ? TALLY_FROM_FILE : TALLY_FROM_COMMAND;
     bool adds = strcmp(name, "augment") == 0 || strcmp(name, "probe") == 0;
     const setting *before = adds ? tally_settings_winner(s, name) : NULL;
@@ -105,7 +102,7 @@ static tally_status set_pair(reader *r, const char *name, const char *text)
     char where[512];
 
     snprintf(where, sizeof where, "%s:%d", r->path, r->line);
-    if (++r->settings > FILE_SETTINGS_MAX)
+    if (++r->count > FILE_SETTINGS_MAX)
         return TALLY_FAIL(FORMAT, "%s exceeds the limit of %d settings for a run file",
                           r->path, FILE_SETTINGS_MAX);
     if (r->section[0])
@@ -117,7 +114,7 @@ static tally_status set_pair(reader *r, const char *name, const char *text)
     if (tally_file_value_parse(text, &value))
         return TALLY_FAIL(OPTION, "%s: %s", where, tally_error_sentence());
     if (note_deleted_keys(r, tally_strbuf_text(&value).at)) return TALLY_OK;
-    return set(r->run, where, name, tally_strbuf_text(&value).at);
+    return set(r->request, where, name, tally_strbuf_text(&value).at);
 }
 
 static bool is_derived(reader *r, const char *line)
@@ -194,9 +191,9 @@ static tally_status read_pairs(reader *r, const char *bytes, size_t n)
     return TALLY_OK;
 }
 
-static tally_status read_file(const char *path, cli_run_file *kept, tally_run *run)
+static tally_status read_file(const char *path, cli_run_file *kept, settings *request)
 {
-    reader r = {.path = path, .run = run};
+    reader r = {.path = path, .request = request};
     cli_run_file own = {0}, *file = kept ? kept : &own;
     tally_status status =
         file->bytes ? TALLY_OK : read_bytes(path, &file->bytes, &file->n);
@@ -207,9 +204,9 @@ static tally_status read_file(const char *path, cli_run_file *kept, tally_run *r
     return status;
 }
 
-tally_status cli_arguments_read_file(const char *path, tally_run *run)
+tally_status cli_arguments_read_file(const char *path, settings *request)
 {
-    return read_file(path, NULL, run);
+    return read_file(path, NULL, request);
 }
 
 static const cli_flag *own_flag(const cli_flag *flags, const char *name)
@@ -393,7 +390,7 @@ static tally_status read_flag(const cli_flag *flag, const char *name, bool any,
 }
 
 static tally_status read_option(const cli_grammar *g, int count, char *const *words,
-                                int *at, tally_run *run)
+                                int *at, settings *request)
 {
     const char *word = strcmp(words[*at], "-o") == 0 ? "output" : words[*at] + 2,
                *nearest = NULL;
@@ -409,7 +406,7 @@ static tally_status read_option(const cli_grammar *g, int count, char *const *wo
                                   name);
     const char *value = option_value(name, strchr(word, '='), count, words, at);
 
-    return value ? set(run, NULL, name, value)
+    return value ? set(request, NULL, name, value)
                  : TALLY_FAIL(OPTION, "--%s needs a value", name);
 }
 
@@ -423,9 +420,9 @@ static tally_status unknown_short(const cli_grammar *g, const char *word)
 
 /* An argument that is neither a valid run file nor named like one is probably data. */
 static tally_status read_file_argument(const char *path, cli_run_file *kept,
-                                       tally_run *run)
+                                       settings *request)
 {
-    tally_status status = read_file(path, kept, run);
+    tally_status status = read_file(path, kept, request);
     char cause[512];
 
     if (status != TALLY_FORMAT || strstr(path, ".ini")) return status;
@@ -480,7 +477,7 @@ static tally_status check_outputs(const given_values *c)
 }
 
 tally_status cli_arguments_read(const cli_grammar *grammar, int count,
-                                char *const *words, tally_run *run)
+                                char *const *words, settings *request)
 {
     const char *file = NULL;
 
@@ -488,7 +485,7 @@ tally_status cli_arguments_read(const cli_grammar *grammar, int count,
     for (int i = 0; i < count; i++) {
         if ((strncmp(words[i], "--", 2) == 0 && words[i][2]) ||
             strcmp(words[i], "-o") == 0) {
-            TALLY_TRY(read_option(grammar, count, words, &i, run));
+            TALLY_TRY(read_option(grammar, count, words, &i, request));
         } else if (asks_for_help(grammar, words[i])) {
             continue;
         } else if (words[i][0] == '-') {
@@ -501,11 +498,11 @@ tally_status cli_arguments_read(const cli_grammar *grammar, int count,
                                       "%s takes one run file; %s is a second",
                                       grammar->command, words[i]);
         } else {
-            TALLY_TRY(read_file_argument(words[i], grammar->contents, run));
+            TALLY_TRY(read_file_argument(words[i], grammar->contents, request));
             file = words[i];
         }
     }
-    return check_outputs(&(given_values){grammar->flags, run->config, file});
+    return check_outputs(&(given_values){grammar->flags, request, file});
 }
 
 tally_status cli_arguments_read_own(

@@ -6,6 +6,8 @@
 
 #include "tally/run.h"
 
+#include "plan/request/settings.h"
+
 /* A flag that is the command's own; those of a run are known from their tables. */
 typedef struct cli_flag {
     const char *name;  /* "resume"; NULL ends a list */
@@ -44,7 +46,7 @@ typedef struct cli_grammar {
 /* Reads all words: own flags into their places, options into the run.  Returns
  * TALLY_OPTION, or what reading the run file returns. */
 tally_status cli_arguments_read(const cli_grammar *grammar, int count,
-                                char *const *words, tally_run *run);
+                                char *const *words, settings *request);
 
 /* The same for a command that takes no options of a run; -o is --out, and a value may begin
  * with "--".  Every argument that is not one of the flags goes to other(job, argument). */
@@ -54,7 +56,7 @@ tally_status cli_arguments_read_own(
 
 /* Reads a run file: lines "name = value", comments after ; or #.  Returns TALLY_FILE,
  * TALLY_FORMAT or TALLY_OPTION, with file and line. */
-tally_status cli_arguments_read_file(const char *path, tally_run *run);
+tally_status cli_arguments_read_file(const char *path, settings *request);
 
 /* Begins the comment above a line of a run file whose value is to be derived again. */
 #define CLI_DERIVED_MARK "# derived: "

@@ -221,8 +221,9 @@ tally_status cli_saved_run(const cli_saved_command *command, cli_failure *failur
     tally_status status = TALLY_OK;
 
     if (named) *command->path = words[0];
-    l.parsed =
-        cli_arguments_read(command->grammar, count - named, words + named, &l.given);
+    TALLY_TRY(run_open_settings(&l.given));
+    l.parsed = cli_arguments_read(command->grammar, count - named, words + named,
+                                  l.given.config);
     if (*command->help) {
         command->print_help(command->grammar->flags);
     } else {

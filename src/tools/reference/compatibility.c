@@ -11,7 +11,6 @@
 #include "plan/method/traits.h"
 #include "plan/method/validation.h"
 #include "plan/request/settings.h"
-#include "run/config/config.h"
 #include "run/config/unused.h"
 #include "tools/reference/launcher_table.h"
 
@@ -38,31 +37,31 @@ static void append(line *l, const char *before, const char *text, const char *af
 
 /* ---- one cell ---- */
 
-static const tally_selection *selection_of(const tally_run *run)
+static const tally_selection *selection_of(const settings *request)
 {
-    return &((const settings *)run->config)->selection;
+    return &request->selection;
 }
 
 /* Where a third option makes the two work, the cell names it. */
-static tally_status answer(tally_run *run, const char *option, line *row)
+static tally_status answer(settings *request, const char *option, line *row)
 {
     const tally_choice *third = NULL;
     const tally_about *member = NULL;
     char flag[TALLY_FLAG_MOST] = "";
     tally_conflict conflict;
 
-    tally_status status = tally_config_resolve(run);
+    tally_status status = tally_settings_resolve(request);
 
     if (status == TALLY_OPTION) append(row, " ", "no", " |");
     if (status) return status == TALLY_OPTION ? TALLY_OK : status;
-    if (tally_conflict_find(selection_of(run), &conflict))
-        third = tally_conflict_remedy(selection_of(run), &conflict, &member);
+    if (tally_conflict_find(selection_of(request), &conflict))
+        third = tally_conflict_remedy(selection_of(request), &conflict, &member);
     if (third && !third->given) {
         tally_choice_flag(third, flag);
-        TALLY_TRY(tally_run_set(run, third->option->name, member->name));
-        TALLY_TRY(tally_config_resolve(run));
+        TALLY_TRY(tally_settings_set(request, third->option->name, member->name));
+        TALLY_TRY(tally_settings_resolve(request));
     }
-    const tally_selection *s = selection_of(run);
+    const tally_selection *s = selection_of(request);
 
     if (tally_conflict_find(s, &conflict)) {
         append(row, " ", "no", " |");
@@ -83,12 +82,12 @@ static tally_status fill_row(const char *column, assignment a, line *row)
 
     for (size_t i = 0; (member = tally_family_at(tally_settings_family(column), i));
          i++) {
-        tally_run run = {0};
-        tally_status status = tally_run_set(&run, column, member->name);
+        settings request = {0};
+        tally_status status = tally_settings_set(&request, column, member->name);
 
-        if (!status) status = tally_run_set(&run, a.option, a.value);
-        if (!status) status = answer(&run, a.option, row);
-        tally_config_close(&run);
+        if (!status) status = tally_settings_set(&request, a.option, a.value);
+        if (!status) status = answer(&request, a.option, row);
+        tally_settings_close(&request);
         TALLY_TRY(status);
     }
     return TALLY_OK;

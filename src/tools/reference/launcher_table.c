@@ -5,7 +5,6 @@
 #include "tools/reference/launcher_table.h"
 
 #include "plan/method/validation.h"
-#include "run/config/config.h"
 #include "run/elastic/support.h"
 #include "run/plan/request.h"
 
@@ -22,16 +21,16 @@ static const char *const rows[][2] = {
 
 /* clang-format on */
 
-static tally_status check(tally_run *request, int column)
+static tally_status check(settings *request, int column)
 {
-    if (column & BALANCE) TALLY_TRY(tally_run_set(request, "balance", "true"));
+    if (column & BALANCE) TALLY_TRY(tally_settings_set(request, "balance", "true"));
     TALLY_TRY(request_prepare(request));
     if (column & ELASTIC) TALLY_TRY(elastic_check_options(request));
-    return tally_config_check(request, 2);
+    return tally_settings_check(request, 2, false);
 }
 
 /* A refusal reads "A cannot be used with B: REASON; ADVICE". */
-static void print_cell(FILE *to, const tally_run *request, int column,
+static void print_cell(FILE *to, const settings *request, int column,
                        tally_status status)
 {
     const char *reason = status ? strstr(tally_error_sentence(), ": ") : NULL;
@@ -49,12 +48,12 @@ static tally_status print_row(FILE *to, const char *option, const char *value)
 {
     fprintf(to, "| `--%s %s` |", option, value);
     for (int column = 0; column < COLUMNS; column++) {
-        tally_run request = {0};
-        tally_status status = tally_run_set(&request, option, value);
+        settings request = {0};
+        tally_status status = tally_settings_set(&request, option, value);
 
         if (!status) status = check(&request, column);
         print_cell(to, &request, column, status);
-        tally_config_close(&request);
+        tally_settings_close(&request);
         if (status != TALLY_OPTION) TALLY_TRY(status);
         tally_error_clear();
     }

@@ -236,7 +236,7 @@ tally_status tune_scheduler_open(tune_scheduler *d, tally_comm *all, tune_plan *
     if (plan->out) TALLY_TRY(claim_folder(d));
     TALLY_TRY(
         tally_arena_check(&d->arena, "%llu trials", (unsigned long long)plan->trials));
-    d->search = (tally_search){.seed = plan->asked.options->seed,
+    d->search = (tally_search){.seed = plan->asked.resolved->seed,
                                .ranges = plan->ranges,
                                .range_count = plan->range_count,
                                .trials = trials,

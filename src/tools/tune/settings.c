@@ -9,43 +9,33 @@
 #include "data/messages/advice.h"
 #include "parallel/plugin/plugins.h"
 #include "plan/request/names.h"
-#include "run/config/config.h"
 #include "run/plan/request.h"
 #include "tools/tune/tune.h"
 
 #include <string.h>
 
-static const settings *settings_of(const tally_run *run)
-{
-    static const settings none = {0};
-
-    return run->config ? run->config : &none;
-}
-
-tally_status tune_settings_take(tally_run *run, const tune_plan *plan, const double *at,
+tally_status tune_settings_take(settings *s, const tune_plan *plan, const double *at,
                                 uint64_t validate)
 {
     char text[TALLY_CHOSEN_MOST];
 
-    TALLY_TRY(tally_config_copy(run, &plan->asked, NULL));
-    settings *s = run->config;
+    TALLY_TRY(tally_settings_copy(s, &plan->asked, NULL));
 
     s->job.allows_fewer_hosts = false;
     if (!s->flags) TALLY_TRY(request_keep_flags(s));
     for (size_t d = 0; at && d < plan->range_count; d++) {
         tally_range_print(&plan->ranges[d], at[d], text);
-        TALLY_TRY(tally_run_set(run, plan->ranges[d].name, text));
+        TALLY_TRY(tally_settings_set(s, plan->ranges[d].name, text));
     }
-    if (plan->recipe && !s->isolates_rate && request_gives_optimizer_or_rate(run))
-        TALLY_TRY(tally_run_set(run, "recipe", plan->recipe));
+    if (plan->recipe && !s->isolates_rate && request_gives_optimizer_or_rate(s))
+        TALLY_TRY(tally_settings_set(s, "recipe", plan->recipe));
     if (!validate) return TALLY_OK;
     snprintf(text, sizeof text, "%llu", (unsigned long long)validate);
-    return tally_run_set(run, "validate", text);
+    return tally_settings_set(s, "validate", text);
 }
 
-json_t *tune_settings_json(const tally_run *asked)
+json_t *tune_settings_json(const settings *s)
 {
-    const settings *s = settings_of(asked);
     json_t *all = json_array();
 
     for (size_t i = 0; all && i < s->count; i++) {
@@ -59,12 +49,11 @@ json_t *tune_settings_json(const tally_run *asked)
     return all;
 }
 
-tally_status tune_settings_read(tally_run *asked, const json_t *all)
+tally_status tune_settings_read(settings *asked, const json_t *all)
 {
     size_t i;
     json_t *one;
 
-    TALLY_TRY(run_open_settings(asked));
     json_array_foreach(all, i, one)
     {
         int origin = (int)json_integer_value(json_array_get(one, 0));
@@ -74,8 +63,8 @@ tally_status tune_settings_read(tally_run *asked, const json_t *all)
         if (origin < TALLY_FROM_MANIFEST || origin > TALLY_FROM_COMMAND || !name ||
             !value)
             return TALLY_FAIL(FORMAT, "setting %zu is malformed", i + 1);
-        TALLY_TRY(tally_settings_set_from(asked->config, (tally_origin)origin, NULL,
-                                          name, value));
+        TALLY_TRY(
+            tally_settings_set_from(asked, (tally_origin)origin, NULL, name, value));
     }
     return TALLY_OK;
 }
@@ -111,14 +100,14 @@ static tally_status check_values(const tally_range *r)
 {
     int last = r->count ? r->count - 1 : 1;
     char text[TALLY_CHOSEN_MOST];
-    tally_run run = {0};
+    settings request = {0};
     tally_status status = TALLY_OK;
 
     for (int i = 0; !status && i <= last; i++) {
         tally_range_print(r, r->count ? (i + 0.5) / r->count : i, text);
-        status = tally_run_set(&run, r->name, text);
+        status = tally_settings_set(&request, r->name, text);
     }
-    tally_config_close(&run);
+    tally_settings_close(&request);
     return status;
 }
 
@@ -186,10 +175,10 @@ static void add_setting(const setting *x, tally_strbuf *text)
 void tune_settings_command(const tune_plan *plan, const double *at, uint64_t validate,
                            tally_strbuf *text)
 {
-    tally_run run = {0};
+    settings request = {0};
 
-    if (tune_settings_take(&run, plan, at, validate)) text->failed = true;
-    const settings *s = settings_of(&run);
+    if (tune_settings_take(&request, plan, at, validate)) text->failed = true;
+    const settings *s = &request;
     report_add(text, "tally ");
     if (plan->together > 1)
         report_add(text, "launch -n %llu ", (unsigned long long)plan->together);
@@ -201,7 +190,7 @@ void tune_settings_command(const tune_plan *plan, const double *at, uint64_t val
 
     for (size_t i = 0; i < s->count; i++)
         if (is_effective(s, &s->at[i])) add_setting(&s->at[i], text);
-    tally_config_close(&run);
+    tally_settings_close(&request);
 }
 
 void tune_settings_values(const tune_plan *plan, const double *at, tally_strbuf *text)

@@ -9,6 +9,7 @@
 #include "tally/tally.h"
 
 #include "plan/request/names.h"
+#include "run/config/config.h"
 #include "run/internals.h"
 #include "tools/tune/tune.h"
 
@@ -77,7 +78,8 @@ static tally_status train(trial *t, tally_run *run, tally_comm *c)
 {
     const tune_plan *plan = t->group->plan;
 
-    TALLY_TRY(tune_settings_take(run, plan, t->reply.at, t->group->validate));
+    TALLY_TRY(run_open_settings(run));
+    TALLY_TRY(tune_settings_take(run->config, plan, t->reply.at, t->group->validate));
     TALLY_TRY(tally_run_open(run, c));
     if (plan->train) return plan->train(plan->context, run, &t->report.loss);
     t->hook = (step_hook){.call = after_step, .context = t};
@@ -221,7 +223,9 @@ tally_status tune_group_prepare(tune_group *g, const tally_search *s)
                                                                         : 0.5;
     }
     TALLY_TRY(tally_comm_split(g->comm, 0, g->comm->rank, &c));
-    tally_status status = tune_settings_take(&run, g->plan, at, 0);
+    tally_status status = run_open_settings(&run);
+
+    if (!status) status = tune_settings_take(run.config, g->plan, at, 0);
     if (!status) status = tally_run_open(&run, c);
     if (!status) status = tally_agree(c, check_run(g, &run, s));
     if (!status) g->plan->recipe = recipe_for_all(&run);

@@ -14,6 +14,7 @@
 
 #include "base/allocation.h"
 #include "optim/search/search.h"
+#include "plan/request/settings.h"
 #include "tools/console/failure.h"
 #include "tools/report/text.h"
 
@@ -22,7 +23,7 @@
 
 /* The parsed command line: the same on every rank. */
 typedef struct tune_plan {
-    tally_run asked; /* only its settings are used */
+    settings asked;
     tally_range ranges[TALLY_RANGES_MOST];
     size_t range_count;
     const char *search; /* spec; owned by the arguments or the record */
@@ -59,13 +60,13 @@ tally_status tune_search_best(tune_plan *plan, tally_comm *c, tally_trial *best)
 
 /* Sets the plan's settings, the values at position `at` (NULL: none) and the size of
  * the validation set (0: unchanged).  Local. */
-tally_status tune_settings_take(tally_run *run, const tune_plan *plan, const double *at,
+tally_status tune_settings_take(settings *s, const tune_plan *plan, const double *at,
                                 uint64_t validate);
 
 /* Converts the settings to and from an array of [origin, name, value].  The caller
  * owns the array; NULL: no memory. */
-json_t *tune_settings_json(const tally_run *asked);
-tally_status tune_settings_read(tally_run *asked, const json_t *settings);
+json_t *tune_settings_json(const settings *s);
+tally_status tune_settings_read(settings *asked, const json_t *all);
 
 /* Parses "lr=1e-4..1" into the next range.  Returns TALLY_OPTION, also if a run has no
  * such option or value. */

@@ -128,10 +128,10 @@ static uint64_t default_ranks(const char *strategy)
     job.ranks = 0;
     job.rank_unit = 1;
     run_history.ranks = 0;
-    expect_ok(tally_run_set(&job.settings, "strategy", strategy));
-    expect_ok(tally_config_resolve(&job.settings));
+    expect_ok(tally_settings_set(&job.settings, "strategy", strategy));
+    expect_ok(tally_settings_resolve(&job.settings));
     placement_choose(&table, &job);
-    tally_config_close(&job.settings);
+    tally_settings_close(&job.settings);
     return job.ranks;
 }
 

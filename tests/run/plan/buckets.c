@@ -33,15 +33,15 @@ static size_t bucket_kib(const char *method, size_t weights, int ranks, int host
         .hosts = hosts,
         .workers = ranks
     };
-    tally_run run = {0}, plan = {0};
+    settings run = {0}, plan = {0};
 
-    must(tally_run_set(&run, "data", "digits"));
+    must(tally_settings_set(&run, "data", "digits"));
     must(request_prepare(&run));
     must(plan_with_flags(&run, &facts, method, &plan));
-    const size_t kib = plan.options->bucket;
+    const size_t kib = plan.resolved->bucket;
 
-    tally_config_close(&plan);
-    tally_config_close(&run);
+    tally_settings_close(&plan);
+    tally_settings_close(&run);
     return kib;
 }
 

@@ -83,28 +83,28 @@ static outcome plan_of(const request *r)
 {
     const job *j = r->job;
     const plan_facts facts = facts_of(r);
-    tally_run run = {0}, plan = {0};
+    settings run = {0}, plan = {0};
     char steps[TALLY_NAME_MOST];
 
     snprintf(steps, sizeof steps, "%.0f", r->size[STEPS]);
-    must(tally_run_set(&run, "data", j->data));
-    must(tally_run_set(&run, "validate", "0"));
+    must(tally_settings_set(&run, "data", j->data));
+    must(tally_settings_set(&run, "validate", "0"));
     if (j->model)
-        must(tally_run_set(&run, "model",
-                           j->is_published ? golden_path(j->model) : j->model));
-    if (r->size[STEPS] > 0) must(tally_run_set(&run, "steps", steps));
+        must(tally_settings_set(&run, "model",
+                                j->is_published ? golden_path(j->model) : j->model));
+    if (r->size[STEPS] > 0) must(tally_settings_set(&run, "steps", steps));
     must(request_prepare(&run));
     must(plan_with_flags(&run, &facts, r->method, &plan));
-    const tally_config *o = plan.options;
+    const tally_config *o = plan.resolved;
     const double batch =
-        (double)(o->batch * o->accumulate) * recipe_of(plan.config, &facts).workers;
+        (double)(o->batch * o->accumulate) * recipe_of(&plan, &facts).workers;
     const outcome result = {batch,
                             o->steps ? (double)o->steps
                                      : (double)o->epochs * ceil(facts.rows / batch),
                             o->rate};
 
-    tally_config_close(&plan);
-    tally_config_close(&run);
+    tally_settings_close(&plan);
+    tally_settings_close(&run);
     return result;
 }
 

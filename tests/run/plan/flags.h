@@ -4,25 +4,25 @@
 #define TALLY_TESTS_RUN_PLAN_FLAGS_H
 
 #include "base/status.h"
-#include "run/config/config.h"
+#include "plan/plan.h"
 
 #include <stdio.h>
 
 /* The caller closes the plan, after a failure too. */
-static inline tally_status plan_with_flags(const tally_run *request,
+static inline tally_status plan_with_flags(const settings *request,
                                            const plan_facts *facts, const char *flags,
-                                           tally_run *plan)
+                                           settings *plan)
 {
-    __attribute__((cleanup(tally_config_close))) tally_run extended = {0};
+    SCOPED_SETTINGS extended = {0};
     char name[64], value[256];
     int length;
 
-    *plan = (tally_run){0};
-    TALLY_TRY(tally_config_copy(&extended, request, NULL));
+    *plan = (settings){0};
+    TALLY_TRY(tally_settings_copy(&extended, request, NULL));
     for (; flags && sscanf(flags, " --%63s %255s%n", name, value, &length) == 2;
          flags += length)
-        TALLY_TRY(tally_run_set(&extended, name, value));
-    return run_plan_compute(&extended, facts, NULL, plan);
+        TALLY_TRY(tally_settings_set(&extended, name, value));
+    return plan_compute(&extended, facts, NULL, plan);
 }
 
 #endif

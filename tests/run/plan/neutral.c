@@ -42,20 +42,19 @@ static void must(tally_status status)
 
 /* Returns false if the options do not combine. */
 static bool make_plan(const job *j, const char *method, const char *option,
-                      const char *value, tally_run *plan)
+                      const char *value, settings *plan)
 {
-    tally_run request = {0};
+    settings request = {0};
 
-    must(tally_run_set(&request, "data", j->data));
-    must(tally_run_set(&request, "model", j->model));
-    if (option) must(tally_run_set(&request, option, value));
+    must(tally_settings_set(&request, "data", j->data));
+    must(tally_settings_set(&request, "model", j->model));
+    if (option) must(tally_settings_set(&request, option, value));
     if (request_prepare(&request)) tally_error_clear(); /* it may need the method */
     const bool is_valid = !plan_with_flags(&request, &j->facts, method, plan) &&
-                          !tally_conflict_find(&((settings *)plan->config)->selection,
-                                               &(tally_conflict){0});
+                          !tally_conflict_find(&plan->selection, &(tally_conflict){0});
 
     tally_error_clear();
-    tally_config_close(&request);
+    tally_settings_close(&request);
     return is_valid;
 }
 
@@ -66,7 +65,7 @@ static int expect_neutral(const char *method, const char *option, const char *va
     int accepted = 0;
 
     for (const job *j = jobs; j < jobs + sizeof jobs / sizeof *jobs; j++) {
-        tally_run plain = {0}, changed = {0};
+        settings plain = {0}, changed = {0};
         char before[TALLY_SPEC_MOST], after[TALLY_SPEC_MOST];
 
         cr_assert(make_plan(j, method, NULL, NULL, &plain), "%s", method);
@@ -76,8 +75,8 @@ static int expect_neutral(const char *method, const char *option, const char *va
         for (const tally_option *o = tally_config_about.options; combines && o->name;
              o++) {
             if (tally_config_field_is_of(o->name, own)) continue;
-            must(tally_option_print(o, plain.options, before, sizeof before));
-            must(tally_option_print(o, changed.options, after, sizeof after));
+            must(tally_option_print(o, plain.resolved, before, sizeof before));
+            must(tally_option_print(o, changed.resolved, after, sizeof after));
             /* The key `form` comes first. */
             const bool skips_form = strcmp(option, "exchange.form") == 0 &&
                                     strcmp(o->name, "exchange") == 0;
@@ -87,8 +86,8 @@ static int expect_neutral(const char *method, const char *option, const char *va
                       "%s, %s: %s=%s changes %s", j->model, method, option, value,
                       o->name);
         }
-        tally_config_close(&plain);
-        tally_config_close(&changed);
+        tally_settings_close(&plain);
+        tally_settings_close(&changed);
     }
     return accepted;
 }

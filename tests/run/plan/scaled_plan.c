@@ -16,7 +16,7 @@
 
 typedef struct job {
     const char *facts;
-    tally_run request;
+    settings request;
 } job;
 
 static double fact(const job *j, const char *name, double otherwise)
@@ -43,21 +43,22 @@ static plan_facts scale(const job *j, plan_facts facts)
 static tally_status print_plan(tally_comm *c, void *context)
 {
     const job *j = context;
-    tally_run run = {0}, plan = {0};
+    tally_run run = {0};
+    SCOPED_SETTINGS plan = {0};
 
     TALLY_TRY(request_hand_over(&j->request, &run, NULL));
     TALLY_TRY(tally_dry_run_open_data(&run, c));
     const plan_facts facts = scale(j, run_internals_of(&run)->facts);
 
-    TALLY_TRY(run_plan_compute(&run, &facts, NULL, &plan));
-    json_auto_t *options = tally_config_json(plan.options);
+    TALLY_TRY(plan_compute(run.config, &facts, NULL, &plan));
+    json_auto_t *options = tally_config_json(plan.resolved);
 
     for (void *at = json_object_iter(options); at;
          at = json_object_iter_next(options, at))
         if (json_is_string(json_object_iter_value(at)))
             printf("%s = %s\n", json_object_iter_key(at),
                    json_string_value(json_object_iter_value(at)));
-    tally_config_close(&plan);
+
     tally_run_close(&run);
     return TALLY_OK;
 }
@@ -68,10 +69,10 @@ int main(int argc, char **argv)
     tally_status status = TALLY_OK;
 
     for (int i = 2; !status && i + 1 < argc; i += 2)
-        status = tally_run_set(&j.request, argv[i] + strlen("--"), argv[i + 1]);
+        status = tally_settings_set(&j.request, argv[i] + strlen("--"), argv[i + 1]);
     if (!status) status = request_prepare(&j.request);
     if (!status) status = tally_launch("self", print_plan, &j);
     if (status) fprintf(stderr, "%s\n", tally_error_sentence());
-    tally_config_close(&j.request);
+    tally_settings_close(&j.request);
     return (int)status;
 }

@@ -25,7 +25,7 @@ static const cli_grammar train = {"tally train", flags, NULL, true};
 static const cli_grammar strict = {"tally eval", flags, takes_batch, false};
 
 /* Up to six words, ending with NULL; texts of flags are borrowed from the copies. */
-static tally_status read_words(const cli_grammar *g, tally_run *run,
+static tally_status read_words(const cli_grammar *g, settings *run,
                                const char *const *words)
 {
     static char copies[6][128];
@@ -53,39 +53,39 @@ static void write_file(char path[64], const char *text)
 
 Test(arguments, a_value_follows_a_blank_or_an_equals_sign)
 {
-    tally_run run = {0};
+    settings run = {0};
 
     expect_ok(read_words(&train, &run,
                          (const char *[]){"--batch", "5", "--rule=adam:beta2=0.5",
                                           "--json", "--resume=a=b", NULL}));
-    expect_ok(tally_config_resolve(&run));
-    cr_assert(eq(u64, run.options->batch, 5));
-    cr_assert(strstr(run.options->rule, "beta2=0.5") != NULL);
+    expect_ok(tally_settings_resolve(&run));
+    cr_assert(eq(u64, run.resolved->batch, 5));
+    cr_assert(strstr(run.resolved->rule, "beta2=0.5") != NULL);
     cr_assert(json);
     cr_assert(eq(str, (char *)resume, "a=b"));
-    tally_config_close(&run);
+    tally_settings_close(&run);
 }
 
 Test(arguments, augment_given_again_adds_and_all_else_replaces)
 {
-    tally_run run = {0};
+    settings run = {0};
 
     expect_ok(read_words(&train, &run,
                          (const char *[]){"--augment", "flip", "--augment=crop:pad=2",
                                           "--data=mnist1k", "--data=digits", NULL}));
-    expect_ok(tally_config_resolve(&run));
-    cr_assert(eq(str, run.options->augment, "flip:chance=0.5+crop:pad=2"));
-    cr_assert(strncmp(run.options->data, "digits", 6) == 0);
+    expect_ok(tally_settings_resolve(&run));
+    cr_assert(eq(str, run.resolved->augment, "flip:chance=0.5+crop:pad=2"));
+    cr_assert(strncmp(run.resolved->data, "digits", 6) == 0);
     expect_ok(read_words(&train, &run, (const char *[]){"--augment", "none", NULL}));
     expect_ok(read_words(&train, &run, (const char *[]){"--augment", "flip", NULL}));
-    expect_ok(tally_config_resolve(&run));
-    cr_assert(eq(str, run.options->augment, "flip:chance=0.5"));
-    tally_config_close(&run);
+    expect_ok(tally_settings_resolve(&run));
+    cr_assert(eq(str, run.resolved->augment, "flip:chance=0.5"));
+    tally_settings_close(&run);
 }
 
 Test(arguments, some_flags_may_be_given_again)
 {
-    tally_run run = {0};
+    settings run = {0};
 
     expect_ok(
         read_words(&train, &run, (const char *[]){"--each", "a", "--each=b", NULL}));
@@ -98,30 +98,30 @@ Test(arguments, some_flags_may_be_given_again)
 Test(arguments, the_command_line_wins_over_the_file_wherever_it_stands)
 {
     char path[64];
-    tally_run run = {0};
+    settings run = {0};
 
     write_file(path, "# a run\n; too\n\nbatch = 3\n  epochs=4 ; four\nrule : adam\n"
                      "rule.beta2 = 0.5\n");
     expect_ok(read_words(&train, &run, (const char *[]){"--batch", "5", path, NULL}));
-    expect_ok(tally_run_set(&run, "seed", "9"));
-    expect_ok(tally_config_resolve(&run));
-    cr_assert(eq(u64, run.options->batch, 5));
-    cr_assert(eq(u64, run.options->epochs, 4));
-    cr_assert(eq(u64, run.options->seed, 9));
-    cr_assert(strstr(run.options->rule, "beta2=0.5") != NULL);
-    tally_config_close(&run);
+    expect_ok(tally_settings_set(&run, "seed", "9"));
+    expect_ok(tally_settings_resolve(&run));
+    cr_assert(eq(u64, run.resolved->batch, 5));
+    cr_assert(eq(u64, run.resolved->epochs, 4));
+    cr_assert(eq(u64, run.resolved->seed, 9));
+    cr_assert(strstr(run.resolved->rule, "beta2=0.5") != NULL);
+    tally_settings_close(&run);
     unlink(path);
 }
 
 static void expect_words(const cli_grammar *g, const char *first, const char *second,
                          const char *sentence)
 {
-    tally_run run = {0};
+    settings run = {0};
 
     cr_assert(eq(int, (int)read_words(g, &run, (const char *[]){first, second, NULL}),
                  (int)TALLY_OPTION));
     cr_assert(eq(str, (char *)tally_error_sentence(), (char *)sentence));
-    tally_config_close(&run);
+    tally_settings_close(&run);
 }
 
 Test(arguments, wrong_words_get_a_sentence)
@@ -158,25 +158,25 @@ Test(arguments, wrong_words_get_a_sentence)
 Test(arguments, a_second_run_file_is_one_too_many)
 {
     char path[64];
-    tally_run run = {0};
+    settings run = {0};
 
     write_file(path, "batch = 3\n");
     expect_fail(read_words(&train, &run, (const char *[]){path, "b.ini", NULL}), OPTION,
                 "tally train takes one run file; b.ini is a second");
-    tally_config_close(&run);
+    tally_settings_close(&run);
     unlink(path);
 }
 
 static void expect_file(const char *text, tally_status wanted, const char *sentence)
 {
     char path[64], whole[256];
-    tally_run run = {0};
+    settings run = {0};
 
     write_file(path, text);
     cr_assert(eq(int, (int)cli_arguments_read_file(path, &run), (int)wanted));
     snprintf(whole, sizeof whole, "%s%s", path, sentence);
     cr_assert(eq(str, (char *)tally_error_sentence(), whole));
-    tally_config_close(&run);
+    tally_settings_close(&run);
     unlink(path);
 }
 
@@ -203,24 +203,24 @@ Test(arguments, a_run_file_may_have_any_line_end)
     char path[] = "/tmp/tally-run-XXXXXX";
     const char text[] = "\xef\xbb\xbf# small\rbatch = 7\r\nsteps = 5\r";
     int file = mkstemp(path);
-    tally_run run = {0};
+    settings run = {0};
 
     cr_assert(write(file, text, sizeof text - 1) == sizeof text - 1);
     close(file);
     expect_ok(cli_arguments_read_file(path, &run));
-    expect_ok(tally_config_resolve(&run));
-    cr_assert(eq(u64, run.options->batch, 7));
-    cr_assert(eq(u64, run.options->steps, 5));
-    tally_config_close(&run);
+    expect_ok(tally_settings_resolve(&run));
+    cr_assert(eq(u64, run.resolved->batch, 7));
+    cr_assert(eq(u64, run.resolved->steps, 5));
+    tally_settings_close(&run);
     unlink(path);
 }
 
 Test(arguments, a_file_that_is_not_there_gets_a_sentence)
 {
-    tally_run run = {0};
+    settings run = {0};
 
     expect_fail(cli_arguments_read_file("/nowhere/run.ini", &run), FILE,
                 "cannot open /nowhere/run.ini: No such file or directory");
     expect_fail(cli_arguments_read_file("/tmp", &run), FILE, "cannot read /tmp: Is a");
-    tally_config_close(&run);
+    tally_settings_close(&run);
 }

@@ -17,11 +17,11 @@
 #include <stdio.h>
 #include <string.h>
 
-static tally_status describe(const tally_run *request, json_t **portable)
+static tally_status describe(const settings *request, json_t **portable)
 {
     json_auto_t *options = NULL;
 
-    TALLY_TRY(plan_describe(request->config, request->config, false, &options));
+    TALLY_TRY(plan_describe(request, request, false, &options));
     json_object_del(options, "out");
     TALLY_SCOPED char *text = json_dumps(options, 0);
 

@@ -5,7 +5,6 @@
 #include "base/declaration.h"
 #include "base/scalar.h"
 #include "plan/method/auto_options.h"
-#include "run/config/config.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -27,7 +26,7 @@ static uint64_t reported(const host *h, const char *key)
 
 static uint64_t given_threads(const elastic_job *job)
 {
-    return job->settings.options ? job->settings.options->threads : 0;
+    return job->settings.resolved ? job->settings.resolved->threads : 0;
 }
 
 static uint64_t threads_of(const host_table *t)
@@ -78,10 +77,9 @@ static uint64_t choose_threads(const host_table *t)
 /* Under any other strategy, each rank adds traffic or optimizer state, or changes the method. */
 static bool has_cheap_ranks(const elastic_job *job)
 {
-    const tally_config *o = job->settings.options;
+    const tally_config *o = job->settings.resolved;
 
-    return job->rank_unit == 1 && !o->zero &&
-           !auto_is_requested(job->settings.config) &&
+    return job->rank_unit == 1 && !o->zero && !auto_is_requested(&job->settings) &&
            tally_spec_provides(&tally_trainer_family, o->trainer, "synchronous") &&
            tally_config_is_default("mix", o->mix) &&
            tally_config_is_default("exchange", o->exchange) &&
@@ -127,9 +125,9 @@ static uint64_t choose_ranks(const host_table *t)
     }
     if (job->needs_one_host)
         ranks = typical;
-    else if (has_cheap_ranks(job) && !job->settings.options->guard)
-        ranks *=
-            ranks_per_slot(ranks, ranks - largest, job->settings.options->global_batch);
+    else if (has_cheap_ranks(job) && !job->settings.resolved->guard)
+        ranks *= ranks_per_slot(ranks, ranks - largest,
+                                job->settings.resolved->global_batch);
     if (ranks > MAX_RANKS) return MAX_RANKS / job->rank_unit * job->rank_unit;
     return tally_divide_up(tally_max(ranks, 2), job->rank_unit) * job->rank_unit;
 }

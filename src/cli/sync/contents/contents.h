@@ -6,6 +6,7 @@
 #include "tally/run.h"
 
 #include "cli/sync/contents/file_set.h"
+#include "plan/request/settings.h"
 #include "run/checkpoint/rewind/resume_point.h"
 
 /* ---- installation.c ---- */
@@ -38,7 +39,7 @@ typedef struct sync_inputs {
     resume_point point; /* of tally train --resume */
     bool may_start;     /* that names its output too */
     bool is_dry;
-    tally_run run; /* the options of train or tune */
+    settings run; /* the options of train or tune */
     /* Triples: an absolute argument that does not exist here, its real path, and its kind for host.sh. */
     command_line absent;
     bool is_private; /* --shards local */

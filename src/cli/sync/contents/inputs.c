@@ -173,8 +173,7 @@ static tally_status read_training(sync_inputs *in)
     if (help)
         return TALLY_FAIL(OPTION, "see tally train --help and tally launch --help");
     TALLY_TRY(first_start_auto_resume(&in->run, auto_resume, true, &in->resume));
-    const setting *out =
-        in->run.config ? tally_settings_winner(in->run.config, "out") : NULL;
+    const setting *out = tally_settings_winner(&in->run, "out");
     const char *folder = in->resume           ? in->point.folder
                          : out && !in->is_dry ? out->value
                                               : NULL;
@@ -229,11 +228,11 @@ static tally_status resolve_resumed_search(sync_inputs *in)
 
     for (size_t i = 0; json_is_string(json_array_get(varied, i)); i++)
         TALLY_TRY(add_mentioned(in, json_string_value(json_array_get(varied, i))));
-    tally_config_close(&in->run);
-    in->run = (tally_run){0};
+    tally_settings_close(&in->run);
+
     TALLY_TRY(plugins_explain(
         tune_settings_read(&in->run, json_object_get(record, "settings")), record));
-    return run_plan_resolve(&in->run);
+    return plan_resolve(&in->run);
 }
 
 static tally_status resolve(sync_inputs *in)
@@ -288,7 +287,7 @@ static tally_status add_private_option(sync_inputs *in, const tally_option *o,
 /* Only the hosts can tell the kind of their data, so the options resolve without it here. */
 static tally_status take_data_settings(sync_inputs *in)
 {
-    settings *s = in->run.config;
+    settings *s = &in->run;
     size_t count = 0;
 
     for (const setting *x = s->at; x < s->at + s->count; x++) {
@@ -334,10 +333,10 @@ static tally_status find_of_training(sync_inputs *in)
 {
     if (sync_private_is_elsewhere(in)) TALLY_TRY(take_data_settings(in));
     TALLY_TRY(resolve(in));
-    const settings *s = in->run.config;
+    const settings *s = &in->run;
 
     in->is_private = tally_selection_has(&s->selection, "private_files");
-    TALLY_TRY(add_options(in, &tally_config_about, in->run.options, false));
+    TALLY_TRY(add_options(in, &tally_config_about, in->run.resolved, false));
     for (size_t i = 0; i < s->selection.count; i++) {
         const tally_choice *c = &s->selection.at[i];
 
@@ -361,11 +360,11 @@ bool sync_inputs_need_jinja(sync_inputs *in)
     __attribute__((cleanup(tally_source_close))) tally_source source = {0};
 
     if (!in->trains ||
-        !tally_spec_provides(&tally_source_family, in->run.options->data, "sequences"))
+        !tally_spec_provides(&tally_source_family, in->run.resolved->data, "sequences"))
         return false;
     setenv("TALLY_PYTHON", "/dev/null", 1);
     return !tally_config_fit(&in->run) &&
-           tally_source_open(&source, in->run.options->data) == TALLY_UNSUPPORTED;
+           tally_source_open(&source, in->run.resolved->data) == TALLY_UNSUPPORTED;
 }
 
 /* ---- other commands and programs ---- */
@@ -483,5 +482,5 @@ void sync_inputs_close(sync_inputs *in)
     command_close(&in->outputs);
     command_close(&in->absent);
     command_close(&in->private_data);
-    tally_config_close(&in->run);
+    tally_settings_close(&in->run);
 }

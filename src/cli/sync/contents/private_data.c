@@ -35,9 +35,9 @@ tally_status sync_private_add(sync_inputs *in, const char *value)
 
 bool sync_private_is_elsewhere(const sync_inputs *in)
 {
-    const settings *s = in->run.config;
-    const setting *shards = s ? tally_settings_winner(s, "shards") : NULL,
-                  *data = s ? tally_settings_winner(s, "data") : NULL;
+    const settings *s = &in->run;
+    const setting *shards = tally_settings_winner(s, "shards"),
+                  *data = tally_settings_winner(s, "data");
 
     return shards && data &&
            tally_spec_provides(&tally_shards_family, shards->value, "private_files") &&

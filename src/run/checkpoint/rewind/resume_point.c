@@ -38,8 +38,8 @@ static uint64_t hash_command(const settings *s, const char *checkpoint)
 {
     uint64_t hash = XXH3_64bits(checkpoint, length_without_slashes(checkpoint));
 
-    if (s && s->resume.command_hash) return s->resume.command_hash;
-    for (size_t i = 0; s && i < s->count; i++) {
+    if (s->resume.command_hash) return s->resume.command_hash;
+    for (size_t i = 0; i < s->count; i++) {
         const setting *x = &s->at[i];
         TALLY_SCOPED_STRBUF value = {0};
 
@@ -93,11 +93,10 @@ static tally_status refuse_file(const char *path)
         path);
 }
 
-tally_status resume_point_find(resume_point *p, const char *resume,
-                               const tally_run *request, bool may_fork)
+tally_status resume_point_find(resume_point *p, const char *resume, const settings *s,
+                               bool may_fork)
 {
-    const settings *s = request->config;
-    const setting *given = s ? tally_settings_winner(s, "out") : NULL;
+    const setting *given = tally_settings_winner(s, "out");
     char name[TALLY_PATH_MOST], buffer[TALLY_PATH_MOST];
     const char *out =
         given && *given->value ? tally_mirror_path(given->value, buffer) : NULL;
@@ -130,10 +129,10 @@ tally_status resume_point_find(resume_point *p, const char *resume,
     return is_checkpoint ? TALLY_OK : find_newest(p->checkpoint, resume);
 }
 
-tally_status resume_point_mark(const resume_point *p, tally_run *request)
+tally_status resume_point_mark(const resume_point *p, settings *request)
 {
-    ((settings *)request->config)->resume.command_hash = p->command;
-    return tally_run_set(request, "out", tally_mirror_original(p->folder));
+    request->resume.command_hash = p->command;
+    return tally_settings_set(request, "out", tally_mirror_original(p->folder));
 }
 
 /* --elastic and --sync go back before they start the ranks, which may get other arguments. */

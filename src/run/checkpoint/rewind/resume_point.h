@@ -13,6 +13,7 @@
 #include "tally/run.h"
 
 #include "base/file.h"
+#include "plan/request/settings.h"
 
 #include <jansson.h>
 
@@ -25,11 +26,11 @@ typedef struct resume_point {
 
 /* request has the settings of the command: before stored ones are added, or after
  * resume_point_mark.  Only with may_fork does a run folder continue in another. */
-tally_status resume_point_find(resume_point *p, const char *resume,
-                               const tally_run *request, bool may_fork);
+tally_status resume_point_find(resume_point *p, const char *resume, const settings *s,
+                               bool may_fork);
 
 /* After the stored options were added: makes the request name the folder and keep the hash. */
-tally_status resume_point_mark(const resume_point *p, tally_run *request);
+tally_status resume_point_mark(const resume_point *p, settings *request);
 
 /* Whether the command has yet to go back in the folder with this description, which may be NULL. */
 bool resume_point_is_pending(const resume_point *p, const json_t *current);

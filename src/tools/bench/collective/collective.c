@@ -197,7 +197,7 @@ static tally_status select_operation(job *j, const char *name, size_t length)
     return TALLY_FAIL(OPTION, "op=%.*s is not one of %s", (int)length, name, known);
 }
 
-static tally_status read_values(void *context, const tally_run *given)
+static tally_status read_values(void *context, const settings *given)
 {
     job *j = context;
 

@@ -8,7 +8,6 @@
 
 #include "plan/plan.h"
 #include "plan/request/names.h"
-#include "run/config/config.h"
 #include "tools/bench/scaling/subset.h"
 #include "tools/console/sizes.h"
 #include "tools/tune/tune.h"
@@ -80,7 +79,7 @@ tally_status bench_recipe_derive(bench_recipe *r, tally_comm *c, int hosts,
 
 static bool entry_gives(const bench_candidate *x, const char *options)
 {
-    const settings *s = x->given.config;
+    const settings *s = &x->given;
 
     for (size_t i = x->entry.first; i < x->entry.first + x->entry.count; i++)
         if (!strchr(s->at[i].name, '.') &&
@@ -97,7 +96,7 @@ static bool is_not_batch(const char *name)
 /* Under the vote, Muon gets signs=true only when its run is planned. */
 static bool optimizer_sends_signs(const bench_candidate *x)
 {
-    const tally_selection *s = &((const settings *)x->given.config)->selection;
+    const tally_selection *s = &x->given.selection;
 
     return tally_selection_has(s, "sign_updates") ||
            (tally_selection_has(s, "signs_only") &&
@@ -106,21 +105,21 @@ static bool optimizer_sends_signs(const bench_candidate *x)
 
 /* The signs of the vote come from its optimizer, so it keeps that and its learning rate. */
 static tally_status copy_with_recipe(const bench_candidate *x, const bench_recipe *r,
-                                     tally_run *to)
+                                     settings *to)
 {
     const bool keeps_optimizer =
         optimizer_sends_signs(x) && !optimizer_sends_signs(r->source);
 
-    TALLY_TRY(tally_config_copy(to, &x->given,
-                                entry_gives(x, "batch") || !x->given.options->accumulate
-                                    ? NULL
-                                    : is_not_batch));
-    ((settings *)to->config)->complete_specs =
+    TALLY_TRY(tally_settings_copy(
+        to, &x->given,
+        entry_gives(x, "batch") || !x->given.resolved->accumulate ? NULL
+                                                                  : is_not_batch));
+    to->complete_specs =
         keeps_optimizer || entry_gives(x, "rule") ? "schedule" : "schedule rule";
     for (size_t i = 0; i < SHARED; i++)
         if (r->values[i][0] && !entry_gives(x, shared[i].unless) &&
             !(keeps_optimizer && tally_config_field_is_of(shared[i].name, "rule rate")))
-            TALLY_TRY(tally_run_set(to, shared[i].name, r->values[i]));
+            TALLY_TRY(tally_settings_set(to, shared[i].name, r->values[i]));
     return TALLY_OK;
 }
 
@@ -134,14 +133,14 @@ static tally_status adjust(bench_row *row, const bench_recipe *r)
     row->adjusted = calloc(1, sizeof *row->adjusted);
     if (!row->adjusted)
         return TALLY_FAIL(MEMORY, "no memory for the options of %s", row->name);
-    tally_run *to = &row->adjusted->given;
+    settings *to = &row->adjusted->given;
 
     row->candidate = row->adjusted;
     TALLY_TRY(
-        r && tally_trainer_spec_has(x->given.options->trainer, TALLY_STEPS_BY_RULE)
+        r && tally_trainer_spec_has(x->given.resolved->trainer, TALLY_STEPS_BY_RULE)
             ? copy_with_recipe(x, r, to)
-            : tally_config_copy(to, &x->given, NULL));
-    return run_plan_resolve(to);
+            : tally_settings_copy(to, &x->given, NULL));
+    return plan_resolve(to);
 }
 
 tally_status bench_row_prepare(bench_row *row, const bench_fairness *f,

@@ -11,7 +11,6 @@
 #include "plan/method/auto_options.h"
 #include "plan/plan.h"
 #include "plan/request/names.h"
-#include "run/config/config.h"
 #include "tools/bench/fairness/fairness.h"
 #include "tools/tune/tune.h"
 #include "train/trainer.h"
@@ -72,22 +71,22 @@ static tally_status vary_default(tune_plan *plan, const tally_run *run)
 }
 
 /* A given value would otherwise turn off pdADMM's recipe, and the optimizer that auto has chosen. */
-static tally_status keep_choices(tally_run *request, const tally_run *run)
+static tally_status keep_choices(settings *request, const tally_run *run)
 {
     const settings *s = run->config;
 
     if (tally_selection_has(&s->selection, "parallel_admm") &&
         run->options->recipe == RECIPE_AUTO && !s->why_fixed)
-        return tally_run_set(request, "recipe", "derived");
-    if (!auto_is_requested(request->config) || tally_config_says(request, "rule") ||
+        return tally_settings_set(request, "recipe", "derived");
+    if (!auto_is_requested(request) || tally_settings_given(request, "rule") ||
         !run->rule.ops)
         return TALLY_OK;
-    return tally_run_set(request, "rule", run->rule.ops->about.name);
+    return tally_settings_set(request, "rule", run->rule.ops->about.name);
 }
 
 /* run: the row at its defaults. */
 static tally_status make_plan(tune_plan *plan, const bench_fairness *f,
-                              tally_run *request, const tally_run *run)
+                              settings *request, const tally_run *run)
 {
     char seed[24];
 
@@ -95,22 +94,22 @@ static tally_status make_plan(tune_plan *plan, const bench_fairness *f,
         TALLY_TRY(tune_settings_vary(plan, f->vary[i]));
     if (!f->vary[0]) TALLY_TRY(vary_default(plan, run));
     TALLY_TRY(keep_choices(request, run));
-    TALLY_TRY(tally_config_copy(&plan->asked, request, NULL));
+    TALLY_TRY(tally_settings_copy(&plan->asked, request, NULL));
     snprintf(seed, sizeof seed, "%" PRIu64, run->options->seed + f->rounds);
-    TALLY_TRY(tally_run_set(&plan->asked, "seed", seed));
-    return run_plan_resolve(&plan->asked);
+    TALLY_TRY(tally_settings_set(&plan->asked, "seed", seed));
+    return plan_resolve(&plan->asked);
 }
 
-static tally_status adopt(tally_run *request, const tune_plan *plan,
+static tally_status adopt(settings *request, const tune_plan *plan,
                           const tally_trial *best)
 {
     char value[TALLY_CHOSEN_MOST];
 
     for (size_t d = 0; d < plan->range_count; d++) {
         tally_range_print(&plan->ranges[d], best->at[d], value);
-        TALLY_TRY(tally_run_set(request, plan->ranges[d].name, value));
+        TALLY_TRY(tally_settings_set(request, plan->ranges[d].name, value));
     }
-    return run_plan_resolve(request);
+    return plan_resolve(request);
 }
 
 static tally_status record(bench_row *row, const tune_plan *plan,
@@ -134,8 +133,9 @@ static tally_status record(bench_row *row, const tune_plan *plan,
 static tally_status search(tuner *t, bench_row *row, const bench_fairness *f,
                            tally_comm *c)
 {
-    tally_run *request = &row->adjusted->given, run = {0};
-    job_kind *kind = &run_settings(request)->job;
+    settings *request = &row->adjusted->given;
+    tally_run run = {0};
+    job_kind *kind = &request->job;
     const job_kind measured = *kind;
     tally_trial best;
 
@@ -167,6 +167,6 @@ tally_status bench_row_tune(bench_row *row, const bench_fairness *f, tally_comm 
         fprintf(stderr, "tuning %s with %" PRIu64 " trials\n", row->name, f->trials);
     const tally_status status = search(&t, row, f, c);
 
-    tally_config_close(&t.plan.asked);
+    tally_settings_close(&t.plan.asked);
     return status;
 }

@@ -353,7 +353,7 @@ static bool differ(const cli_sizes *sizes)
     return false;
 }
 
-static tally_status read_values(void *context, const tally_run *given)
+static tally_status read_values(void *context, const settings *given)
 {
     job *j = context;
 

@@ -63,7 +63,7 @@ void bench_note_best_plan(bench_predictor *b, int ranks)
                                               auto_choice_json(&choice)));
     json_array_append_new(
         b->notes,
-        auto_is_async(b->job->strategies.request.config)
+        auto_is_async(&b->job->strategies.request)
             ? json_sprintf(
                   "%d ranks: the run would choose %s and end in %s s, because %s",
                   ranks, choice.flags, TALLY_DIGITS(choice.expected_seconds, 3),

@@ -45,7 +45,7 @@ void bench_print_core(const bench_predictor *b)
 static bool assumes_one_thread(const bench_predictor *b)
 {
     return b->plan.assumes_rates && b->plan.is_compute_given && b->plan.clock &&
-           !b->job->strategies.request.options->threads &&
+           !b->job->strategies.request.resolved->threads &&
            isnan(b->job->given.core.memory);
 }
 

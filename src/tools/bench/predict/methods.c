@@ -6,7 +6,6 @@
 #include "plan/method/validation.h"
 #include "plan/plan.h"
 #include "plan/request/names.h"
-#include "run/config/config.h"
 #include "train/trainer.h"
 
 #include <stdlib.h>
@@ -52,19 +51,21 @@ bool bench_methods_share(const char *name)
 
 static tally_status add(bench_methods *m, const json_t *options, struct preset p)
 {
-    tally_run *run = calloc(1, sizeof *run);
+    settings *request = calloc(1, sizeof *request);
 
-    if (!run) return TALLY_FAIL(MEMORY, "no memory for the options");
+    if (!request) return TALLY_FAIL(MEMORY, "no memory for the options");
     m->at[m->count++] = (bench_method){.name = p.name,
                                        .option = p.option,
                                        .value = p.value ? p.value : p.name,
-                                       .run = run,
+                                       .request = request,
                                        .is_strategy = p.option && !p.value &&
                                                       strcmp(p.option, "strategy") == 0,
                                        .is_hierarchical = p.is_hierarchical};
-    TALLY_TRY(tally_config_take(run, options, p.option ? bench_methods_share : NULL));
-    if (p.option) TALLY_TRY(tally_run_set(run, p.option, p.value ? p.value : p.name));
-    return run_plan_resolve(run);
+    TALLY_TRY(tally_settings_take(request, TALLY_FROM_COMMAND, options,
+                                  p.option ? bench_methods_share : NULL));
+    if (p.option)
+        TALLY_TRY(tally_settings_set(request, p.option, p.value ? p.value : p.name));
+    return plan_resolve(request);
 }
 
 /* NULL if the presets cover these options. */
@@ -86,27 +87,27 @@ static const char *name_of_given(const tally_config *o, bool names_method)
     return differs ? "custom" : NULL;
 }
 
-static tally_status check_given(const tally_run *given)
+static tally_status check_given(const settings *given)
 {
     const tally_rule_ops *rule =
-        (const void *)tally_spec_member(&tally_rule_family, given->options->rule);
+        (const void *)tally_spec_member(&tally_rule_family, given->resolved->rule);
 
     if (rule->asks)
         return TALLY_FAIL(
             OPTION,
             "--optimizer %s has no cost model: it sends sums of its own; simulate it with tally bench train --comm sim",
             rule->about.name);
-    return tally_config_check(given, 2);
+    return tally_settings_check(given, 2, false);
 }
 
 static tally_status add_all(bench_methods *m, const json_t *options, bool names_method,
-                            tally_run *given)
+                            settings *given)
 {
-    TALLY_TRY(tally_config_take(given, options, NULL));
-    TALLY_TRY(tally_config_resolve(given));
+    TALLY_TRY(tally_settings_take(given, TALLY_FROM_COMMAND, options, NULL));
+    TALLY_TRY(tally_settings_resolve(given));
     TALLY_TRY(check_given(given));
-    const char *name = name_of_given(given->options, names_method),
-               *codec = given->options->codec;
+    const char *name = name_of_given(given->resolved, names_method),
+               *codec = given->resolved->codec;
 
     if (name) {
         TALLY_TRY(add(m, options, (struct preset){.name = name}));
@@ -125,37 +126,39 @@ static tally_status add_all(bench_methods *m, const json_t *options, bool names_
 }
 
 tally_status bench_methods_open(bench_methods *m, const json_t *options,
-                                const tally_run *request)
+                                const settings *request)
 {
-    tally_run given = {0};
+    settings given = {0};
 
     m->request = request;
-    const tally_status status = add_all(m, options,
-                                        tally_config_says(request, "strategy") ||
-                                            tally_config_says(request, "exchange.back"),
-                                        &given);
+    const tally_status status =
+        add_all(m, options,
+                tally_settings_given(request, "strategy") ||
+                    tally_settings_given(request, "exchange.back"),
+                &given);
 
-    tally_config_close(&given);
+    tally_settings_close(&given);
     return status;
 }
 
 tally_status bench_method_request(const bench_methods *m, const bench_method *row,
-                                  tally_run *request)
+                                  settings *request)
 {
-    TALLY_TRY(tally_config_copy(request, m->request,
-                                row->option ? bench_methods_share : NULL));
-    return row->option ? tally_run_set(request, row->option, row->value) : TALLY_OK;
+    TALLY_TRY(tally_settings_copy(request, m->request,
+                                  row->option ? bench_methods_share : NULL));
+    return row->option ? tally_settings_set(request, row->option, row->value)
+                       : TALLY_OK;
 }
 
 tally_status bench_method_plan(const bench_methods *m, const bench_method *row,
-                               const plan_facts *facts, tally_run *plan)
+                               const plan_facts *facts, settings *plan)
 {
-    tally_run request = {0};
+    settings request = {0};
     tally_status status = bench_method_request(m, row, &request);
 
-    *plan = (tally_run){0};
-    if (!status) status = run_plan_compute(&request, facts, NULL, plan);
-    tally_config_close(&request);
+    *plan = (settings){0};
+    if (!status) status = plan_compute(&request, facts, NULL, plan);
+    tally_settings_close(&request);
     return status;
 }
 
@@ -167,8 +170,8 @@ const bench_method *bench_methods_given(const bench_methods *m)
 void bench_methods_close(bench_methods *m)
 {
     for (size_t i = 0; i < m->count; i++) {
-        tally_config_close(m->at[i].run);
-        free(m->at[i].run);
+        tally_settings_close(m->at[i].request);
+        free(m->at[i].request);
     }
     m->count = 0;
 }

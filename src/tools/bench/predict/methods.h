@@ -6,6 +6,7 @@
 #include "tally/run.h"
 
 #include "plan/facts.h"
+#include "plan/request/settings.h"
 
 #include <jansson.h>
 
@@ -14,7 +15,7 @@ enum { BENCH_METHODS_MAX = 24 };
 typedef struct bench_method {
     const char *name;
     const char *option, *value; /* that select a preset; NULL: the given method */
-    tally_run *run;             /* owned; resolved, not open */
+    settings *request;          /* owned; resolved */
     double work, serve;         /* as in cost_job */
     bool is_given;              /* by the options */
     bool is_strategy;     /* it has the name of one, and predicts what that runs */
@@ -24,23 +25,23 @@ typedef struct bench_method {
 typedef struct bench_methods {
     bench_method at[BENCH_METHODS_MAX];
     size_t count;
-    const tally_run *request; /* borrowed */
+    const settings *request; /* borrowed */
     bool skips_search; /* no preset is a strategy that searches; set before opening */
 } bench_methods;
 
 /* options: of a run; borrowed.  request: that they come from.  *m has no rows yet, and must be closed
  * after a failure too.  Returns TALLY_OPTION if they conflict or have no cost model. */
 tally_status bench_methods_open(bench_methods *m, const json_t *options,
-                                const tally_run *request);
+                                const settings *request);
 void bench_methods_close(bench_methods *m);
 
-/* Gives a zeroed run the settings of a row.  The caller closes its options. */
+/* Gives empty settings those of a row.  The caller closes its options. */
 tally_status bench_method_request(const bench_methods *m, const bench_method *row,
-                                  tally_run *request);
+                                  settings *request);
 
 /* *plan <- that of tally train for a row.  The caller closes its options, after a failure too. */
 tally_status bench_method_plan(const bench_methods *m, const bench_method *row,
-                               const plan_facts *facts, tally_run *plan);
+                               const plan_facts *facts, settings *plan);
 
 /* NULL if the options select none. */
 const bench_method *bench_methods_given(const bench_methods *m);

@@ -6,7 +6,6 @@
 #include "base/text.h"
 #include "model/graphs.h"
 #include "plan/plan.h"
-#include "run/config/config.h"
 #include "run/memory/plan.h"
 #include "run/step_cost.h"
 #include "run/training/task.h"
@@ -49,7 +48,7 @@ static tally_status describe(forecast *f)
     rank_memory m;
 
     o->pipeline = b->job->stages;
-    o->pipeline_compression = b->job->strategies.request.options->pipeline_compression;
+    o->pipeline_compression = b->job->strategies.request.resolved->pipeline_compression;
     const int hosts =
         b->cluster.node && (uint64_t)b->cluster.node < o->pipeline ? 2 : 1;
     const memory_job job = {*o, source, .replicas = 1, .sharers = 1, .hosts = hosts};
@@ -99,16 +98,16 @@ static tally_status simulate_stages(forecast *f, int ranks, bench_plan *stage)
     const double update = whole->compute * whole->work.update /
                           workload_step(&whole->work, (double)f->options.batch,
                                         (double)f->options.accumulate);
-    __attribute__((cleanup(tally_config_close))) tally_run plan = {0};
+    SCOPED_SETTINGS plan = {0};
     plan_facts facts = *whole->facts;
     tally_config o = f->options;
 
     facts.max_micro_batch = 0; /* it is that of the whole model on this machine */
     facts.ranks = ranks;
     facts.workers = ranks / (int)f->options.pipeline;
-    TALLY_TRY(run_plan_compute(&f->b->job->strategies.request, &facts, NULL, &plan));
-    o.batch = plan.options->batch;
-    o.accumulate = plan.options->accumulate;
+    TALLY_TRY(plan_compute(&f->b->job->strategies.request, &facts, NULL, &plan));
+    o.batch = plan.resolved->batch;
+    o.accumulate = plan.resolved->accumulate;
     stage->batch = (double)(o.batch * o.accumulate);
     const cost_job job = {.options = &o,
                           .network = bench_network_of(&f->b->cluster, ranks),

@@ -45,7 +45,7 @@ typedef struct planner {
 
 static tally_status measure_method(const planner *m, bench_method *method)
 {
-    tally_config o = *method->run->options;
+    tally_config o = *method->request->resolved;
     const tally_about *exchange = tally_spec_member(&tally_exchange_family, o.exchange);
     char spec[64];
 
@@ -116,11 +116,11 @@ static tally_status measure_core(planner *m)
 /* Only a command derives the model for sparse features, and the measured run is none. */
 static tally_status copy_sparse_model(const bench_plan *p, tally_run *run)
 {
-    const tally_run *request = p->methods.request;
+    const settings *request = p->methods.request;
     __attribute__((cleanup(tally_run_close))) tally_run command = {0};
 
-    if (!request || !request->options || request->options->pipeline > 1 ||
-        !tally_spec_provides(&tally_source_family, request->options->data,
+    if (!request || !request->resolved || request->resolved->pipeline > 1 ||
+        !tally_spec_provides(&tally_source_family, request->resolved->data,
                              "sparse_rows"))
         return TALLY_OK;
     TALLY_TRY(tally_config_copy(&command, request, bench_methods_share));
@@ -170,7 +170,7 @@ static tally_status time_step(const planner *m, tally_run *run)
                         : TALLY_OK;
     }
     const bool has_only_gradients =
-        p->job.is_modeled && !p->clock && p->methods.request->options->pipeline == 1;
+        p->job.is_modeled && !p->clock && p->methods.request->resolved->pipeline == 1;
     rank_rates rates = bench_assumed_rates(p);
 
     if (has_only_gradients) rates.memory = (double)INFINITY;
@@ -216,7 +216,7 @@ static tally_status look_at(planner *m, tally_run *run)
     run_describe_statistics(run, &p->job);
     p->facts = &run_internals_of(run)->facts;
     p->is_compute_given = !isnan(m->given->compute);
-    describe_core(m->given, p->methods.request->options, p);
+    describe_core(m->given, p->methods.request->resolved, p);
     p->strong = m->given->strong || o->global_batch || !o->accumulate;
     p->batch = (double)(o->accumulate ? o->batch * o->accumulate : p->job.samples);
     for (size_t k = 0; k < p->methods.count && p->clock; k++)

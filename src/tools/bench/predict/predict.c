@@ -19,7 +19,6 @@
 #include "plan/method/auto_options.h"
 #include "plan/request/names.h"
 #include "plan/request/settings.h"
-#include "run/config/config.h"
 #include "tools/bench/html/html.h"
 #include "tools/console/json.h"
 #include "tools/console/plugin/flag.h"
@@ -169,7 +168,7 @@ static bench_given describe_rank(const bench_predictor *b)
     given.is_elsewhere = j->net_words || b->comm->ops->spend;
     given.max_memory = sim_memory_bandwidth(&node);
     if (!isnan(node.memory_bandwidth) ||
-        j->strategies.request.options->threads > tally_topology_cpus(1))
+        j->strategies.request.resolved->threads > tally_topology_cpus(1))
         simulated_team_set(given.max_memory);
     return given;
 }
@@ -232,10 +231,9 @@ static bool takes(const char *name)
 }
 
 /* --compression sets the exchange if it names one, such as powersgd. */
-static tally_status check_compression(const tally_run *run)
+static tally_status check_compression(const settings *request)
 {
-    const setting *x =
-        run->config ? tally_settings_winner(run->config, "exchange") : NULL;
+    const setting *x = tally_settings_winner(request, "exchange");
 
     if (!x) return TALLY_OK;
     return TALLY_FAIL(OPTION,
@@ -253,28 +251,27 @@ static tally_status describe_measured_run(bench_request *j)
 }
 
 /* The hosts of a --link have the clocks of the simulator. */
-static tally_status select_clock(const bench_request *j, tally_run *request)
+static tally_status select_clock(const bench_request *j, settings *request)
 {
     if (!j->call.network.link || !cli_network_may_simulate(request) ||
-        (request->config && tally_settings_winner(request->config, "comm")) ||
+        tally_settings_winner(request, "comm") ||
         (j->strategies.compute_text && !cli_network_gives_key(request, "clock")))
         return TALLY_OK;
-    return tally_run_set(request, "comm", "sim:ranks=1");
+    return tally_settings_set(request, "comm", "sim:ranks=1");
 }
 
-static tally_status read_values(void *context, const tally_run *given)
+static tally_status read_values(void *context, const settings *given)
 {
     bench_request *j = context;
-    __attribute__((cleanup(tally_config_close))) tally_run request = {0};
+    SCOPED_SETTINGS request = {0};
 
     TALLY_TRY(check_compression(given));
-    TALLY_TRY(tally_config_copy(&request, given, NULL));
+    TALLY_TRY(tally_settings_copy(&request, given, NULL));
     TALLY_TRY(select_clock(j, &request));
     TALLY_TRY(strategies_job_read(&j->strategies, &j->call, &request));
     TALLY_TRY(describe_measured_run(j));
     TALLY_TRY(bench_request_read(j));
-    if (auto_is_requested(given->config) &&
-        (j->stages > 1 || j->failure_model.between > 0))
+    if (auto_is_requested(given) && (j->stages > 1 || j->failure_model.between > 0))
         return TALLY_FAIL(
             OPTION,
             "--strategy auto is not predicted with --pipeline or --failures; see its choice with tally train --dry-run --comm sim");
@@ -345,6 +342,6 @@ tally_status bench_predict(cli_failure *failure, int count, char *const *words)
 
     simulated_team_set(0);
     json_decref(j.options);
-    tally_config_close(&j.strategies.request);
+    tally_settings_close(&j.strategies.request);
     return status;
 }

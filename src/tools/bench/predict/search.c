@@ -4,26 +4,24 @@
 
 #include "plan/method/auto_options.h"
 #include "run/auto/measurement.h"
-#include "run/config/config.h"
 
 #include <math.h>
 
-auto_conditions bench_conditions(const bench_plan *p, const tally_run *request,
+auto_conditions bench_conditions(const bench_plan *p, const settings *request,
                                  tally_network network)
 {
-    auto_conditions c = {.request = request->config,
+    auto_conditions c = {.request = request,
                          .facts = p->facts,
                          .job = p->job,
-                         .base =
-                             auto_is_async(request->config) ? AUTO_SERVER : AUTO_EXACT,
-                         .may_drop_hosts = auto_suits_fewer_hosts(request->config),
+                         .base = auto_is_async(request) ? AUTO_SERVER : AUTO_EXACT,
+                         .may_drop_hosts = auto_suits_fewer_hosts(request),
                          .rates = bench_assumed_rates(p),
                          .timings.load = p->work};
     const double batches = fmax((double)p->run.options->accumulate, 1);
 
     c.job.network = network;
-    if (tally_config_says(request, "epochs") && !request->options->steps)
-        c.samples = (double)request->options->epochs *
+    if (tally_settings_given(request, "epochs") && !request->resolved->steps)
+        c.samples = (double)request->resolved->epochs *
                     p->work.rows; /* lets the search skip few hosts */
     /* A given compute time may be that of another batch size than the measured run's. */
     workload_scale(&c.timings.load,

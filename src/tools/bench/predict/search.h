@@ -4,9 +4,10 @@
 #define TALLY_TOOLS_BENCH_PREDICT_SEARCH_H
 
 #include "plan/cost/search.h"
+#include "plan/request/settings.h"
 #include "tools/bench/predict/step.h"
 
-auto_conditions bench_conditions(const bench_plan *p, const tally_run *request,
+auto_conditions bench_conditions(const bench_plan *p, const settings *request,
                                  tally_network network);
 
 /* Whether tally train would search among methods for the request. */

@@ -22,7 +22,6 @@
 #include "plan/method/validation.h"
 #include "plan/plan.h"
 #include "run/auto/timing.h"
-#include "run/config/config.h"
 #include "run/step_cost.h"
 #include "tools/bench/predict/search.h"
 
@@ -104,7 +103,7 @@ static tally_status cost_of(const bench_plan *p, const bench_cluster *c, int ran
 {
     cost_job job = p->job;
 
-    job.options = m->run->options;
+    job.options = m->request->resolved;
     job.network = bench_network_of(c, ranks);
     job.compute = bench_compute_seconds(p, ranks);
     job.work = m->work;
@@ -128,7 +127,7 @@ static bool has_replicas(const bench_step *s, const tally_config *o)
 static tally_status predict_as_is(const bench_plan *p, const bench_cluster *c,
                                   int ranks, const bench_method *m, bench_step *s)
 {
-    const tally_config *o = m->run->options;
+    const tally_config *o = m->request->resolved;
     step_cost alone;
 
     *s = (bench_step){.name = m->name,
@@ -157,7 +156,7 @@ static tally_status predict_as_is(const bench_plan *p, const bench_cluster *c,
 /* A row that is no strategy keeps the server that its name stands for. */
 static tally_config options_of_row(const bench_method *m, const tally_config *planned)
 {
-    tally_config o = m->is_given || m->is_strategy ? *planned : *m->run->options;
+    tally_config o = m->is_given || m->is_strategy ? *planned : *m->request->resolved;
 
     o.batch = planned->batch;
     o.accumulate = planned->accumulate;
@@ -175,11 +174,11 @@ static tally_status predict_planned(const bench_plan *p, const bench_cluster *c,
                                     const tally_config *planned, bench_step *s)
 {
     tally_config o = options_of_row(m, planned);
-    tally_run run = {.options = &o};
+    settings request = {.resolved = &o};
     bench_method row = *m;
     bench_plan sized = *p;
 
-    row.run = &run;
+    row.request = &request;
     if (p->strong) return predict_as_is(p, c, ranks, &row, s);
     if (p->is_compute_given) {
         o.batch = (uint64_t)ceil(p->batch / fmax((double)o.accumulate, 1));
@@ -203,20 +202,19 @@ tally_status bench_plan_fix_batch(bench_plan *p, const bench_cluster *c, int ran
 {
     if (p->strong || !p->is_compute_given) return TALLY_OK;
     const plan_facts facts = facts_on(p, c, ranks);
-    tally_run plan;
-    const tally_status status =
-        run_plan_compute(p->methods.request, &facts, NULL, &plan);
+    settings plan;
+    const tally_status status = plan_compute(p->methods.request, &facts, NULL, &plan);
     const double batch =
-        status ? p->batch : (double)(plan.options->batch * plan.options->accumulate);
+        status ? p->batch : (double)(plan.resolved->batch * plan.resolved->accumulate);
 
     p->load.flops *= batch / p->batch;
     p->load.sample_bytes *= batch / p->batch;
     p->batch = batch;
-    tally_config_close(&plan);
+    tally_settings_close(&plan);
     return status;
 }
 
-/* A step of the run that tally train makes of the request m->run. */
+/* A step of the run that tally train makes of the request m->request. */
 static tally_status predict_run(const bench_plan *p, const bench_cluster *c, int ranks,
                                 const bench_method *m, settings *planned, bench_step *s)
 {
@@ -224,7 +222,7 @@ static tally_status predict_run(const bench_plan *p, const bench_cluster *c, int
     bench_plan plan = *p;
     auto_choice choice;
     auto_conditions conditions =
-        bench_conditions(p, m->run, bench_network_of(c, ranks));
+        bench_conditions(p, m->request, bench_network_of(c, ranks));
 
     TALLY_TRY(bench_plan_run(&conditions, p, &choice, planned));
     if (choice.flags[0]) {
@@ -246,17 +244,17 @@ static tally_status predict_run(const bench_plan *p, const bench_cluster *c, int
 static tally_status predict_strategy(const bench_plan *p, const bench_cluster *c,
                                      int ranks, bench_method row, bench_step *s)
 {
-    __attribute__((cleanup(tally_config_close))) tally_run request = {0};
+    SCOPED_SETTINGS request = {0};
     SCOPED_SETTINGS planned = {0};
 
     TALLY_TRY(bench_method_request(&p->methods, &row, &request));
-    TALLY_TRY(run_plan_resolve(&request));
-    row.run = &request;
+    TALLY_TRY(plan_resolve(&request));
+    row.request = &request;
     return predict_run(p, c, ranks, &row, &planned, s);
 }
 
 /* With the data set that --parameters stands for.  The result borrows *facts. */
-static bench_plan with_samples(bench_plan p, const tally_run *request, int ranks,
+static bench_plan with_samples(bench_plan p, const settings *request, int ranks,
                                plan_facts *facts)
 {
     const uint64_t samples =
@@ -273,24 +271,24 @@ static bench_plan with_samples(bench_plan p, const tally_run *request, int ranks
 
 /* A preset of the same name has timed the exchange already. */
 static bench_method method_of_request(const bench_methods *all, const char *name,
-                                      tally_run *request)
+                                      settings *request)
 {
     for (const bench_method *m = all->at; m < all->at + all->count; m++)
-        if (strcmp(m->name, name) == 0 && !tally_config_says(request, "codec"))
+        if (strcmp(m->name, name) == 0 && !tally_settings_given(request, "codec"))
             return (bench_method){
-                .name = name, .run = request, .work = m->work, .serve = m->serve};
-    return (bench_method){.name = name, .run = request};
+                .name = name, .request = request, .work = m->work, .serve = m->serve};
+    return (bench_method){.name = name, .request = request};
 }
 
 tally_status bench_step_of_strategy(const bench_plan *p, const bench_cluster *c,
                                     int ranks, const char *name, settings *planned,
                                     bench_step *s)
 {
-    __attribute__((cleanup(tally_config_close))) tally_run request = {0};
+    SCOPED_SETTINGS request = {0};
     plan_facts facts;
 
     TALLY_TRY(strategies_job_request(p->strategies, name, ranks, &request));
-    TALLY_TRY(tally_config_check(&request, ranks));
+    TALLY_TRY(tally_settings_check(&request, ranks, false));
     const bench_method method = method_of_request(&p->methods, name, &request);
     const bench_plan plan = with_samples(*p, &request, ranks, &facts);
 
@@ -324,12 +322,12 @@ static tally_status predict(const bench_plan *p, const bench_cluster *c, int ran
         return TALLY_OK;
     if (p->strong || !p->facts) return predict_as_is(p, c, ranks, m, s);
     const plan_facts facts = facts_on(p, c, ranks);
-    tally_run plan;
+    settings plan;
     const tally_status status = bench_method_plan(&p->methods, m, &facts, &plan)
                                     ? predict_as_is(p, c, ranks, m, s)
-                                    : predict_planned(p, c, ranks, m, plan.options, s);
+                                    : predict_planned(p, c, ranks, m, plan.resolved, s);
 
-    tally_config_close(&plan);
+    tally_settings_close(&plan);
     return status;
 }
 
@@ -350,7 +348,7 @@ static tally_status predict_row(const bench_plan *p, const bench_cluster *c, int
     if (is_compared(p->strategies, m->name) &&
         !bench_step_of_strategy(p, c, ranks, m->name, &planned, s))
         return TALLY_OK;
-    const bench_plan plan = with_samples(*p, m->run, ranks, &facts);
+    const bench_plan plan = with_samples(*p, m->request, ranks, &facts);
 
     return predict(&plan, c, ranks, m, s);
 }
@@ -360,7 +358,7 @@ double bench_plain_throughput(const bench_plan *p, const bench_cluster *c, int r
     const bench_method *m =
         p->methods.at + p->methods.at[0].is_given; /* the first preset */
     plan_facts facts;
-    const bench_plan plan = with_samples(*p, m->run, ranks, &facts);
+    const bench_plan plan = with_samples(*p, m->request, ranks, &facts);
     bench_step s;
 
     return predict(&plan, c, ranks, m, &s) ? (double)NAN : s.samples;

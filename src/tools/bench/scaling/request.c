@@ -4,7 +4,6 @@
 
 #include "plan/request/names.h"
 #include "run/auto/hosts.h"
-#include "run/config/config.h"
 #include "run/health/reproducibility.h"
 #include "tools/bench/compare.h"
 #include "tools/bench/predict/methods.h"
@@ -64,15 +63,15 @@ static tally_status open_candidate(scaling_request *r, const char *entry,
                                    bool (*keeps)(const char *name), bench_candidate *x)
 {
     TALLY_TRY(bench_candidate_read(x, &r->call, entry));
-    __attribute__((cleanup(tally_config_close))) tally_run all = x->given;
+    SCOPED_SETTINGS all = x->given;
 
-    x->given = (tally_run){0};
-    TALLY_TRY(tally_config_copy(&x->given, &all, keeps));
+    x->given = (settings){0};
+    TALLY_TRY(tally_settings_copy(&x->given, &all, keeps));
     if (cli_network_may_simulate(&x->given))
         TALLY_TRY(cli_network_use_cpu_clock(&r->call.network, &x->given));
     TALLY_TRY(bench_candidate_resolve(x, &r->call, true));
     TALLY_TRY(x->refusal);
-    const tally_config *o = x->given.options;
+    const tally_config *o = x->given.resolved;
 
     if (o->out || o->trace || o->ranks || o->guard) /* from a run file or --baseline */
         return TALLY_FAIL(
@@ -80,7 +79,7 @@ static tally_status open_candidate(scaling_request *r, const char *entry,
     return run_check_reproducible(&x->given);
 }
 
-tally_status scaling_request_read(void *request, const tally_run *given)
+tally_status scaling_request_read(void *request, const settings *given)
 {
     scaling_request *r = request;
     cli_network *network = &r->call.network;
@@ -99,8 +98,8 @@ tally_status scaling_request_read(void *request, const tally_run *given)
     auto_allow_fewer_hosts(&r->job.given);
     /* One host trains without the method, unless the other options depend on it. */
     if (!r->baseline_text &&
-        (tally_config_says(given, "strategy") ||
-         !tally_config_says(given, "trainer")) &&
+        (tally_settings_given(given, "strategy") ||
+         !tally_settings_given(given, "trainer")) &&
         !open_candidate(r, NULL, is_plain_option, &r->baseline))
         return TALLY_OK;
     bench_candidate_close(&r->baseline);

@@ -3,6 +3,7 @@
 #ifndef TALLY_TOOLS_BENCH_SCALING_REQUEST_H
 #define TALLY_TOOLS_BENCH_SCALING_REQUEST_H
 
+#include "plan/request/settings.h"
 #include "run/config/config.h"
 #include "tools/bench/fairness/fairness.h"
 #include "tools/console/sizes.h"
@@ -21,7 +22,7 @@ typedef struct scaling_request {
 
 /* The callbacks for the fields of a bench_topic. */
 bool scaling_takes(const char *option);
-tally_status scaling_request_read(void *request, const tally_run *given);
+tally_status scaling_request_read(void *request, const settings *given);
 
 void scaling_request_close(scaling_request *r);
 

@@ -12,7 +12,6 @@
 #include "plan/plan.h"
 #include "plan/request/names.h"
 #include "plan/request/settings.h"
-#include "run/config/config.h"
 #include "run/plan/request.h"
 
 #include <math.h>
@@ -25,7 +24,7 @@ static const char *const strategies[STRATEGIES_MAX] = {"allreduce", "vote", "asy
                                                        "pdadmm"};
 
 /* The hidden layers have equal widths, and the input makes up for their rounding. */
-static tally_status set_model(tally_run *request, double parameters)
+static tally_status set_model(settings *request, double parameters)
 {
     const double layers = STRATEGIES_HIDDEN_LAYERS, b = layers + CLASSES;
     const double width =
@@ -38,36 +37,38 @@ static tally_status set_model(tally_run *request, double parameters)
     for (int i = 0; i < STRATEGIES_HIDDEN_LAYERS; i++)
         tally_text_append(spec, sizeof spec, &used, "%s%.0f",
                           i ? "x" : "mlp:hidden=", width);
-    TALLY_TRY(tally_run_set(request, "model", spec));
+    TALLY_TRY(tally_settings_set(request, "model", spec));
     snprintf(spec, sizeof spec,
              "synthetic:features=%.0f,classes=%d,train=1000000000,test=0", features,
              CLASSES);
-    return tally_run_set(request, "data", spec);
+    return tally_settings_set(request, "data", spec);
 }
 
 static tally_status read_parameters(strategies_job *j)
 {
-    tally_run *request = &j->request;
+    settings *request = &j->request;
 
     TALLY_TRY(
         cli_sizes_parameters(j->parameter_text, sizeof(tally_real), &j->parameters));
     if (j->parameters < MIN_PARAMETERS)
         return TALLY_FAIL(OPTION, "--parameters %s: expected at least %d, as in 25M",
                           j->parameter_text, MIN_PARAMETERS);
-    if (tally_config_says(request, "model") || tally_config_says(request, "data") ||
-        tally_config_says(request, "epochs"))
+    if (tally_settings_given(request, "model") ||
+        tally_settings_given(request, "data") ||
+        tally_settings_given(request, "epochs"))
         return TALLY_FAIL(OPTION,
                           "give either --parameters, or --model, --data and --epochs");
     TALLY_TRY(set_model(request, (double)j->parameters));
-    if (!tally_config_says(request, "batch") &&
-        !tally_config_says(request, "global_batch"))
-        TALLY_TRY(tally_run_set(request, "batch", "128"));
-    return tally_config_says(request, "steps") ? TALLY_OK
-                                               : tally_run_set(request, "epochs", "1");
+    if (!tally_settings_given(request, "batch") &&
+        !tally_settings_given(request, "global_batch"))
+        TALLY_TRY(tally_settings_set(request, "batch", "128"));
+    return tally_settings_given(request, "steps")
+               ? TALLY_OK
+               : tally_settings_set(request, "epochs", "1");
 }
 
 tally_status strategies_job_read(strategies_job *j, const bench_call *call,
-                                 const tally_run *given)
+                                 const settings *given)
 {
     j->compute = (double)NAN;
     if (j->compute_text && !(tally_text_real(j->compute_text, &j->compute) &&
@@ -75,11 +76,11 @@ tally_status strategies_job_read(strategies_job *j, const bench_call *call,
         return TALLY_FAIL(OPTION, "compute=%s is not in (0, 1e6) seconds",
                           j->compute_text);
     TALLY_TRY(cli_network_hosts(&call->network, &j->hosts));
-    TALLY_TRY(tally_config_copy(&j->request, given, NULL));
+    TALLY_TRY(tally_settings_copy(&j->request, given, NULL));
     if (j->parameter_text) TALLY_TRY(read_parameters(j));
     TALLY_TRY(request_prepare(&j->request));
-    TALLY_TRY(tally_config_check_data(j->request.config));
-    const setting *strategy = tally_settings_winner(j->request.config, "strategy");
+    TALLY_TRY(tally_config_check_data(&j->request));
+    const setting *strategy = tally_settings_winner(&j->request, "strategy");
 
     if (strategy)
         j->names[0] = tally_spec_member(&tally_strategy_family, strategy->value)->name;
@@ -99,55 +100,55 @@ static bool suits_full_batch(const char *name)
            !tally_config_field_is_of(name, "batch global_batch accumulate");
 }
 
-uint64_t strategies_job_samples(const strategies_job *j, const tally_run *request,
+uint64_t strategies_job_samples(const strategies_job *j, const settings *request,
                                 int ranks)
 {
-    const tally_config *o = j->request.options;
+    const tally_config *o = j->request.resolved;
 
     if (!j->parameters) return 0;
     const uint64_t batch =
         o->global_batch ? o->global_batch
                         : o->batch * tally_max(o->accumulate, 1) * (uint64_t)ranks;
 
-    return takes_all_samples(request->options->trainer)
+    return takes_all_samples(request->resolved->trainer)
                ? batch
                : batch * tally_max(STRATEGIES_STEPS, o->steps);
 }
 
 tally_status strategies_job_request(const strategies_job *j, const char *name,
-                                    int ranks, tally_run *request)
+                                    int ranks, settings *request)
 {
     const tally_strategy_ops *strategy =
         (const void *)tally_spec_member(&tally_strategy_family, name);
     char text[24];
 
-    TALLY_TRY(tally_config_copy(request, &j->request,
-                                takes_all_samples(strategy->trainer) ? suits_full_batch
-                                                                     : NULL));
-    if (!tally_config_says(request, "strategy"))
-        TALLY_TRY(tally_run_set(request, "strategy", name));
-    TALLY_TRY(run_plan_resolve(request));
+    TALLY_TRY(tally_settings_copy(
+        request, &j->request,
+        takes_all_samples(strategy->trainer) ? suits_full_batch : NULL));
+    if (!tally_settings_given(request, "strategy"))
+        TALLY_TRY(tally_settings_set(request, "strategy", name));
+    TALLY_TRY(plan_resolve(request));
     const uint64_t samples = strategies_job_samples(j, request, ranks);
 
     if (!samples) return TALLY_OK;
     snprintf(text, sizeof text, "%llu", (unsigned long long)samples);
-    TALLY_TRY(tally_run_set(request, "data.train", text));
-    if (takes_all_samples(strategy->trainer) && !request->options->steps)
-        TALLY_TRY(tally_run_set(request, "steps", "1000"));
-    return run_plan_resolve(request);
+    TALLY_TRY(tally_settings_set(request, "data.train", text));
+    if (takes_all_samples(strategy->trainer) && !request->resolved->steps)
+        TALLY_TRY(tally_settings_set(request, "steps", "1000"));
+    return plan_resolve(request);
 }
 
 json_t *strategies_job_options(const strategies_job *j)
 {
-    const tally_run *request = &j->request;
-    tally_config o = *request->options;
+    const settings *request = &j->request;
+    tally_config o = *request->resolved;
 
     o.warmup = 0; /* a derived one may exceed the steps of one rank */
     json_t *options = tally_config_json(&o);
 
-    if (o.global_batch && !tally_config_says(request, "batch"))
+    if (o.global_batch && !tally_settings_given(request, "batch"))
         json_object_del(options, "batch");
-    if (o.global_batch && !tally_config_says(request, "accumulate"))
+    if (o.global_batch && !tally_settings_given(request, "accumulate"))
         json_object_del(options, "accumulate");
     return options;
 }

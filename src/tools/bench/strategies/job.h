@@ -4,6 +4,7 @@
 #define TALLY_TOOLS_BENCH_STRATEGIES_JOB_H
 
 #include "comm/network.h"
+#include "plan/request/settings.h"
 #include "tools/bench/bench.h"
 #include "tools/bench/html/html.h"
 
@@ -18,7 +19,7 @@ typedef struct strategies_job {
     double compute;      /* seconds of a step on one rank; NAN: not given */
     cli_sizes hosts;
     const char *names[STRATEGIES_MAX + 1]; /* ends with NULL */
-    tally_run request;                     /* as tally train would prepare it */
+    settings request;                      /* as tally train would prepare it */
 } strategies_job;
 
 #define STRATEGIES_FLAGS(job, call)                                                    \
@@ -38,15 +39,15 @@ typedef struct strategies_job {
 
 /* The caller closes the options of j->request, after a failure too.  Returns TALLY_OPTION. */
 tally_status strategies_job_read(strategies_job *j, const bench_call *call,
-                                 const tally_run *given);
+                                 const settings *given);
 
 /* *request <- that of `tally train --strategy NAME` on so many ranks.  It is zeroed before, and
  * the caller closes its options. */
 tally_status strategies_job_request(const strategies_job *j, const char *name,
-                                    int ranks, tally_run *request);
+                                    int ranks, settings *request);
 
 /* The size of the data set that the request has in place of the job's, or 0 if it has the same. */
-uint64_t strategies_job_samples(const strategies_job *j, const tally_run *request,
+uint64_t strategies_job_samples(const strategies_job *j, const settings *request,
                                 int ranks);
 
 /* The options of the run that stands for one rank's computation.  The caller owns them.  NULL: see the error. */

@@ -15,7 +15,6 @@
 #include "plan/request/names.h"
 #include "run/auto/auto.h"
 #include "run/auto/hosts.h"
-#include "run/config/config.h"
 #include "run/method.h"
 #include "run/plan/request.h"
 #include "tools/bench/candidate.h"
@@ -52,14 +51,14 @@ typedef struct bench {
 
 static tally_status set_options(bench *b, int ranks, tally_run *run)
 {
-    __attribute__((cleanup(tally_config_close))) tally_run request = {0};
+    SCOPED_SETTINGS request = {0};
     const strategies_job *j = &b->job->strategies;
 
     TALLY_TRY(strategies_job_request(j, b->row.strategy, ranks, &request));
     TALLY_TRY(strategies_nap_set(b->nap, &request, &b->sleeps));
-    TALLY_TRY(tally_config_check(&request, ranks));
+    TALLY_TRY(tally_settings_check(&request, ranks, false));
     TALLY_TRY(request_hand_over(&request, run, NULL));
-    auto_allow_fewer_hosts(run);
+    auto_allow_fewer_hosts(run->config);
     return TALLY_OK;
 }
 
@@ -180,19 +179,19 @@ static tally_status on_rank(tally_comm *c, const void *context)
     return status;
 }
 
-static tally_status read_values(void *context, const tally_run *given)
+static tally_status read_values(void *context, const settings *given)
 {
     job *j = context;
-    tally_run *request = &j->strategies.request;
+    settings *request = &j->strategies.request;
 
     TALLY_TRY(cli_sizes_count("repeats", j->repeat_text, 1, MAX_REPEATS, &j->repeats));
     TALLY_TRY(strategies_job_read(&j->strategies, &j->call, given));
     TALLY_TRY(cli_network_simulate(&j->call.network, request));
     if (cli_network_may_simulate(request) && !j->strategies.bare)
         TALLY_TRY(cli_network_use_cpu_clock(&j->call.network, request));
-    TALLY_TRY(run_plan_resolve(request));
-    j->call.comm = request->options->comm;
-    return bench_check_steps(request->options);
+    TALLY_TRY(plan_resolve(request));
+    j->call.comm = request->resolved->comm;
+    return bench_check_steps(request->resolved);
 }
 
 static bool takes(const char *option)
@@ -236,6 +235,6 @@ tally_status bench_strategies(cli_failure *failure, int count, char *const *word
     /* clang-format on */
     const tally_status status = bench_launch(&j.call, flags, &j);
 
-    tally_config_close(&j.strategies.request);
+    tally_settings_close(&j.strategies.request);
     return status;
 }

@@ -9,7 +9,6 @@
 #include "base/option.h"
 #include "comm/collective/blocking.h"
 #include "plan/plan.h"
-#include "run/config/config.h"
 #include "tools/bench/predict/plan.h"
 #include "train/admm/driver.h"
 #include "train/trainer.h"
@@ -78,10 +77,10 @@ tally_status strategies_nap_measure(tally_comm *c, const strategies_job *j,
     return tally_broadcast(c, 0, nap, sizeof *nap);
 }
 
-tally_status strategies_nap_set(strategies_nap nap, tally_run *request, bool *is_set)
+tally_status strategies_nap_set(strategies_nap nap, settings *request, bool *is_set)
 {
     const tally_about *trainer =
-        tally_spec_member(&tally_trainer_family, request->options->trainer);
+        tally_spec_member(&tally_trainer_family, request->resolved->trainer);
     const bool takes_gradients = tally_options_find(trainer, "nap");
     char value[32];
 
@@ -90,10 +89,10 @@ tally_status strategies_nap_set(strategies_nap nap, tally_run *request, bool *is
                   : nap.flops > 0 && tally_options_find(trainer, "nap_flops");
     if (!*is_set) return TALLY_OK;
     snprintf(value, sizeof value, "%.9g", takes_gradients ? nap.seconds : nap.flops);
-    TALLY_TRY(tally_run_set(
+    TALLY_TRY(tally_settings_set(
         request, takes_gradients ? "trainer.nap" : "trainer.nap_flops", value));
-    TALLY_TRY(tally_run_set(request, "trainer.flops", "1e18"));
-    return run_plan_resolve(request);
+    TALLY_TRY(tally_settings_set(request, "trainer.flops", "1e18"));
+    return plan_resolve(request);
 }
 
 const char *strategies_nap_failure(strategies_nap nap, bool is_set,

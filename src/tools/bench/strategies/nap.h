@@ -3,6 +3,7 @@
 #ifndef TALLY_TOOLS_BENCH_STRATEGIES_NAP_H
 #define TALLY_TOOLS_BENCH_STRATEGIES_NAP_H
 
+#include "plan/request/settings.h"
 #include "tools/bench/strategies/job.h"
 
 typedef struct strategies_nap {
@@ -16,7 +17,7 @@ tally_status strategies_nap_measure(tally_comm *c, const strategies_job *j,
                                     int first_ranks, int ranks, strategies_nap *nap);
 
 /* *is_set <- whether the request's trainer can sleep. */
-tally_status strategies_nap_set(strategies_nap nap, tally_run *request, bool *is_set);
+tally_status strategies_nap_set(strategies_nap nap, settings *request, bool *is_set);
 
 /* Why a run that has trained did not keep the time, or NULL. */
 const char *strategies_nap_failure(strategies_nap nap, bool is_set,

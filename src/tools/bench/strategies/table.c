@@ -68,7 +68,7 @@ void strategies_assume(strategies_table *t, const char *format, ...)
 
 void strategies_assume_model(strategies_table *t, size_t weights)
 {
-    const tally_config *o = t->job->request.options;
+    const tally_config *o = t->job->request.resolved;
     static const char *const powers[] = {"", " thousand", " million", " billion"};
     const int power = (weights >= 1000) + (weights >= 999500) + (weights >= 999500000);
     char size[CLI_SCALED_MAX];
@@ -109,7 +109,7 @@ void strategies_assume_threads(strategies_table *t, size_t threads)
 {
     json_object_set_new(t->result, "threads", json_integer((json_int_t)threads));
     strategies_assume(t, "threads: %zu per rank%s", threads,
-                      t->job->request.options->threads ? "" : " (see --threads)");
+                      t->job->request.resolved->threads ? "" : " (see --threads)");
 }
 
 const char *strategies_transport(const tally_network *net)

@@ -6,10 +6,11 @@
 #include "tally/run.h"
 
 #include "plan/method/micro_batches.h"
+#include "plan/request/settings.h"
 
 /* Everything is borrowed. */
 typedef struct cli_dry_job {
-    const tally_run *given;            /* what the user said; resolved, not opened */
+    const settings *given;             /* what the user said; resolved */
     const char *resume;                /* a run folder, or NULL */
     const resumed_batch *stored_batch; /* of that run */
     bool ranks_assumed;                /* they come from cli_dry_run_ranks */

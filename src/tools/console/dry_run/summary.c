@@ -98,18 +98,18 @@ static const char *origin_of(const tally_choice *c, const tally_run *opened,
 }
 
 /* Why the recipe has chosen the value before any data was read; NULL if it has not. */
-static const char *early_reason(const tally_run *given, const tally_choice *c)
+static const char *early_reason(const settings *given, const tally_choice *c)
 {
-    const derived_value *d = tally_derived_find(given->config, "compute");
+    const derived_value *d = tally_derived_find(given, "compute");
 
     return d && c->read && strcmp(c->option->name, d->name) == 0 ? d->reason : NULL;
 }
 
-static bool is_shown(const tally_run *given, const tally_choice *c)
+static bool is_shown(const settings *given, const tally_choice *c)
 {
     const char *name = c->option->name;
 
-    if (!c->read || (strcmp(name, "epochs") == 0 && given->options->steps))
+    if (!c->read || (strcmp(name, "epochs") == 0 && given->resolved->steps))
         return false;
     if (c->changed || early_reason(given, c)) return true;
     return tally_config_field_is_of(name, always_shown);
@@ -137,12 +137,12 @@ static void print_totals(FILE *to, const tally_run *run)
     fputc('\n', to);
 }
 
-void cli_summary_print(FILE *to, const tally_run *given, const json_t *options,
+void cli_summary_print(FILE *to, const settings *given, const json_t *options,
                        const tally_run *opened)
 {
-    const settings *plan = (opened->options ? opened : given)->config;
+    const settings *plan = opened->options ? opened->config : given;
     const tally_config *found = plan->resolved;
-    const settings *request = given->config;
+
     const char *const *names;
     char text[TALLY_SPEC_MOST], origin[ORIGIN_MAX];
 
@@ -151,7 +151,7 @@ void cli_summary_print(FILE *to, const tally_run *given, const json_t *options,
         for (; *names; names++) {
             const tally_choice *c = tally_selection_option(
                 tally_config_field_is_of(*names, PLANNED_OPTIONS) ? &plan->selection
-                                                                  : &request->selection,
+                                                                  : &given->selection,
                 *names);
             const char *value = value_of(plan, options, *names);
             const char *reason = early_reason(given, c);
@@ -214,10 +214,10 @@ static bool is_read(const settings *plan, const json_t *options, const char *nam
 
 /* Derived values are marked, so that the file suits other data and ranks too.  Under --recipe auto
  * an edited learning rate could select the fixed defaults. */
-void cli_summary_print_run_file(FILE *to, const tally_run *given, json_t *options,
+void cli_summary_print_run_file(FILE *to, const settings *given, json_t *options,
                                 const tally_run *opened)
 {
-    const settings *plan = (opened->options ? opened : given)->config;
+    const settings *plan = opened->options ? opened->config : given;
     const bool has_data = opened->source.train_count > 0;
     char text[TALLY_SPEC_MOST], buffer[ORIGIN_MAX], flag[TALLY_LABEL_MOST];
     const char *name;
@@ -240,7 +240,8 @@ void cli_summary_print_run_file(FILE *to, const tally_run *given, json_t *option
 
             fprintf(to, "%s = %s\n", flag,
                     tally_file_value_print(value_of(plan, options, name), &quoted));
-        } else if (!tally_option_print(c->option, (has_data ? opened : given)->options,
+        } else if (!tally_option_print(c->option,
+                                       has_data ? opened->options : given->resolved,
                                        text, sizeof text)) {
             const char *origin = has_data ? origin_of(c, opened, buffer) : NULL;
 

@@ -8,16 +8,18 @@
 
 #include "tally/run.h"
 
+#include "plan/request/settings.h"
+
 #include <jansson.h>
 #include <stdio.h>
 
 /* The main options and those that differ from their defaults, as flags.  opened: the run, as
  * far as it was opened. */
-void cli_summary_print(FILE *to, const tally_run *given, const json_t *options,
+void cli_summary_print(FILE *to, const settings *given, const json_t *options,
                        const tally_run *opened);
 
-/* Every option, under its stored name. */
-void cli_summary_print_run_file(FILE *to, const tally_run *given, json_t *options,
+/* Every option that the run reads, under the name of its flag. */
+void cli_summary_print_run_file(FILE *to, const settings *given, json_t *options,
                                 const tally_run *opened);
 
 #endif

@@ -8,6 +8,7 @@
 #include "tally/run.h"
 
 #include "comm/network.h"
+#include "plan/request/settings.h"
 #include "tools/console/sizes.h"
 
 typedef struct cli_network {
@@ -45,18 +46,18 @@ tally_status cli_network_hosts(const cli_network *n, cli_sizes *hosts);
 tally_status cli_network_ranks_per_host(const cli_network *n, uint64_t *ranks);
 
 /* Whether --comm names the simulator, or is open and no launcher has started this process. */
-bool cli_network_may_simulate(const tally_run *run);
+bool cli_network_may_simulate(const settings *request);
 
 /* Whether a key of the communicator is given: as --comm.KEY, or within --comm. */
-bool cli_network_gives_key(const tally_run *run, const char *key);
+bool cli_network_gives_key(const settings *request, const char *key);
 
 /* If a flag is given, this selects the simulator, with the largest number of hosts. */
-tally_status cli_network_simulate(const cli_network *n, tally_run *run);
+tally_status cli_network_simulate(const cli_network *n, settings *request);
 
 /* The same, but on real ranks --link replaces the measurement of the links, as in tally launch. */
-tally_status cli_network_apply(const cli_network *n, tally_run *run);
+tally_status cli_network_apply(const cli_network *n, settings *request);
 
 /* Selects the simulator, with the CPU clock unless another is given. */
-tally_status cli_network_use_cpu_clock(const cli_network *n, tally_run *run);
+tally_status cli_network_use_cpu_clock(const cli_network *n, settings *request);
 
 #endif

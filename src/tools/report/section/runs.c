@@ -4,7 +4,6 @@
 #include "base/declaration.h"
 #include "data/messages/advice.h"
 #include "plan/request/settings.h"
-#include "run/config/config.h"
 #include "tools/report/page.h"
 
 #include <string.h>
@@ -104,9 +103,9 @@ static void write_manifest(report_page *p, const report_run *r, const char *labe
 
 tally_status report_write_runs(report_page *p)
 {
-    tally_run usual = {0};
-    tally_status status = tally_config_resolve(&usual);
-    json_t *defaults = status ? NULL : tally_config_json(usual.options);
+    settings usual = {0};
+    tally_status status = tally_settings_resolve(&usual);
+    json_t *defaults = status ? NULL : tally_config_json(usual.resolved);
 
     for (size_t k = 0; k < p->count; k++) {
         sheet_part(&p->sheet, p->runs[k].path);
@@ -118,6 +117,6 @@ tally_status report_write_runs(report_page *p)
         sheet_tables_end(&p->sheet);
     }
     json_decref(defaults);
-    tally_config_close(&usual);
+    tally_settings_close(&usual);
     return status;
 }

@@ -30,7 +30,7 @@ static double computing(bool strong, bench_load of, int ranks)
     bench_step steps[BENCH_METHODS_MAX];
     json_auto_t *options = json_object();
 
-    expect_ok(bench_methods_open(&plan.methods, options, &(tally_run){0}));
+    expect_ok(bench_methods_open(&plan.methods, options, &(settings){0}));
     int count = bench_steps(&plan, &free_links, ranks, steps);
 
     bench_methods_close(&plan.methods);
