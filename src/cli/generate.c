@@ -35,48 +35,50 @@ typedef struct generate_options {
 } generate_options;
 
 static const tally_option options[] = {
-    TALLY_OPTION(TEXT,  generate_options, prompt, NULL, NULL,
+    TALLY_OPTION(TEXT, generate_options, prompt, NULL, NULL,
                  "the text to continue; not set: the start of a line"),
-    TALLY_OPTION(TEXT,  generate_options, chat, NULL, NULL,
+    TALLY_OPTION(TEXT, generate_options, chat, NULL, NULL,
                  "a user's message to answer, in the model's chat format"),
-    TALLY_OPTION(TEXT,  generate_options, system, NULL, NULL, "the system message of --chat"),
+    TALLY_OPTION(TEXT, generate_options, system, NULL, NULL,
+                 "the system message of --chat"),
     TALLY_OPTION(
-        TEXT,  generate_options, template, NULL, NULL,
+        TEXT, generate_options, template, NULL, NULL,
         "chat format, such as chatml, or a Jinja file; not set: the run's or the model's"),
     TALLY_OPTION(
-        TEXT,  generate_options, template_arguments, NULL, NULL,
+        TEXT, generate_options, template_arguments, NULL, NULL,
         "variables of the chat template, as in enable_thinking=false, joined by +"),
-    TALLY_OPTION(TEXT,  generate_options, tools, NULL, NULL,
+    TALLY_OPTION(TEXT, generate_options, tools, NULL, NULL,
                  "a JSON file with a list of the tools that the model may call"),
-    TALLY_OPTION(COUNT,  generate_options, tokens, "500", "[1, inf)",
+    TALLY_OPTION(COUNT, generate_options, tokens, "500", "[1, inf)",
                  "maximum number of tokens to generate"),
-    TALLY_OPTION(REAL,  generate_options, temperature, "0.8", "[0, inf)",
+    TALLY_OPTION(REAL, generate_options, temperature, "0.8", "[0, inf)",
                  "sampling temperature; 0: greedy decoding"),
-    TALLY_OPTION(COUNT,  generate_options, top_k, "0", "[0, inf)",
+    TALLY_OPTION(COUNT, generate_options, top_k, "0", "[0, inf)",
                  "sample from the k most probable tokens; 0: from all"),
-    TALLY_OPTION(REAL,  generate_options, top_p, "1", "(0, 1]",
+    TALLY_OPTION(REAL, generate_options, top_p, "1", "(0, 1]",
                  "nucleus sampling: from the most probable tokens that have this "
                  "probability in sum"),
-    TALLY_OPTION(COUNT,  generate_options, seed, "1", "[0, inf)", "random seed of sampling"),
-    TALLY_OPTION(CHOICE,  generate_options, kv_cache, "auto", "auto|on|off",
+    TALLY_OPTION(COUNT, generate_options, seed, "1", "[0, inf)",
+                 "random seed of sampling"),
+    TALLY_OPTION(CHOICE, generate_options, kv_cache, "auto", "auto|on|off",
                  "use the KV cache; auto: if the model supports it"),
-    TALLY_OPTION(TEXT,  generate_options, adapter, NULL, NULL,
+    TALLY_OPTION(TEXT, generate_options, adapter, NULL, NULL,
                  "a PEFT folder with an adapter for a Hugging Face model"),
-    TALLY_OPTION(TEXT,  generate_options, quantize, NULL, NULL,
+    TALLY_OPTION(TEXT, generate_options, quantize, NULL, NULL,
                  "quantize a Hugging Face model while loading: q8 or q4"),
-    TALLY_OPTION(TEXT,  generate_options, model, NULL, NULL,
+    TALLY_OPTION(TEXT, generate_options, model, NULL, NULL,
                  "where the run's base model is now, if it was moved"),
-    TALLY_OPTION(COUNT,  generate_options, threads, "0", "[0, 256]",
+    TALLY_OPTION(COUNT, generate_options, threads, "0", "[0, 256]",
                  "compute threads; 0: automatic"),
     TALLY_END};
 
 static const tally_about about = {
-    .name = "generate", .options = options, .options_size = sizeof( generate_options)};
+    .name = "generate", .options = options, .options_size = sizeof(generate_options)};
 
 static const char command[] = "tally generate";
 
 typedef struct job {
-     generate_options *settings; /* owned */
+    generate_options *settings; /* owned */
     const char *run;
     bool help, quiet;
 } job;

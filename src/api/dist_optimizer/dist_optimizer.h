@@ -12,9 +12,9 @@
 
 #include "api/dist_optimizer/coroutine.h"
 #include "plan/cost/choice.h"
+#include "plan/request/settings.h"
 #include "run/config/config.h"
 #include "train/server/server.h"
-#include "plan/request/settings.h"
 
 /* What differs between the synchronous trainer and the parameter server. */
 typedef struct dist_driver {

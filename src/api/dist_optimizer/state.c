@@ -35,8 +35,7 @@ static void describe(tally_dist_optimizer *o, tally_program_state *state)
         .what = what,
         .run = run,
         .optimizer = run->options->rule,
-        .names_optimizer =
-            tally_settings_winner(&o->request, "rule"),
+        .names_optimizer = tally_settings_winner(&o->request, "rule"),
         .parts = {{"rule", &run->rule.state},
                   {"exchange", &run->exchange.state},
                   {"aggregate", &run->exchange.aggregator.state},

@@ -2,7 +2,7 @@
 
 #include "base/spec/pairs.h"
 #include "base/text.h"
-#include "plan/request/names.h"
+#include "plan/request/settings.h"
 
 #include <string.h>
 

@@ -39,15 +39,6 @@ const char *tally_config_field(const char *typed, char field[TALLY_LABEL_MOST])
     return field;
 }
 
-bool tally_config_field_is_of(const char *field, const char *options)
-{
-    const tally_clause list = {
-        .words = {options, strlen(options)}
-    };
-
-    return tally_clause_has(&list, (tally_substring){field, strcspn(field, ".")});
-}
-
 const char *tally_config_canonical(char field[TALLY_LABEL_MOST], const char *value,
                                    char buffer[TALLY_SPEC_MOST])
 {

@@ -10,9 +10,6 @@
  * "optimizer.beta2".  An unknown name stays, with '_' for '-'.  Returns field. */
 const char *tally_config_field(const char *typed, char field[TALLY_LABEL_MOST]);
 
-/* Whether a stored name is one of these options, separated by spaces, or a key of one. */
-bool tally_config_field_is_of(const char *field, const char *options);
-
 /* Rewrites a setting with stored names: "loss", "mse" becomes "loss", "squared".  A
  * compression method that is an exchange, such as powersgd, becomes that exchange.
  * Returns the value: `value` itself, or `buffer`. */

@@ -33,6 +33,15 @@ static bool is_equal(const char *a, const char *b)
     return *a == *b && strcmp(a, b) == 0;
 }
 
+bool tally_config_field_is_of(const char *field, const char *options)
+{
+    const tally_clause list = {
+        .words = {options, strlen(options)}
+    };
+
+    return tally_clause_has(&list, (tally_substring){field, strcspn(field, ".")});
+}
+
 const tally_option *tally_settings_option(const char *name)
 {
     for (const tally_option *o = tally_config_about.options; o->name; o++)

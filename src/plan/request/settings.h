@@ -177,6 +177,9 @@ const tally_option *tally_settings_option(const char *name);
 /* Sets a resolved option to what was found when the run was opened. */
 tally_status tally_settings_record(settings *s, const char *name, const char *value);
 
+/* Whether a stored name is one of these options, separated by spaces, or a key of one. */
+bool tally_config_field_is_of(const char *field, const char *options);
+
 /* The family of that name which a tally_config has a field for, or NULL. */
 const tally_family *tally_settings_family(const char *name);
 

@@ -32,8 +32,6 @@ static bool describe(const tally_about *strategy, const settings *request,
 {
     const char *preset = tally_strategy_value(strategy, v->option);
 
-    size_t used = 0;
-
     if (auto_is_requested(request) && auto_sets(v->option))
         return snprintf(v->text, sizeof v->text, "chosen at the start") > 0;
     if (strcmp(v->option, "consistency") == 0 && tally_derived_find(request, v->option))
@@ -41,11 +39,9 @@ static bool describe(const tally_about *strategy, const settings *request,
     if (!preset) return false;
     write_value(request, tally_settings_family(v->option) ? preset : "derived", v);
     if (tally_strategy_value(strategy, "mix") && strchr(preset, ':'))
-        tally_text_append(v->note, sizeof v->note, &used,
-                          "the recipe adapts it to a short run");
-    if (strcmp(v->text, preset) != 0)
-        tally_text_append(v->note, sizeof v->note, &used, "%swith --recipe manual: %s",
-                          used ? "; " : "", preset);
+        snprintf(v->note, sizeof v->note, "the recipe adapts it to a short run");
+    else if (strcmp(v->text, preset) != 0)
+        snprintf(v->note, sizeof v->note, "with --recipe manual: %s", preset);
     return true;
 }
 
