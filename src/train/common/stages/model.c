@@ -36,9 +36,9 @@ void stage_model_close(stage_model *m)
 /* Returns the factor that the layer had, or 0. */
 static tally_real unscale(stage_model *m)
 {
-    const tally_real factor = m->last ? m->unscaled[m->count] : 0;
+    if (!m->last || m->unscaled[m->count] <= 0) return 0;
+    const tally_real factor = m->unscaled[m->count];
 
-    if (factor <= 0) return 0;
     memcpy(m->last, m->unscaled, m->count * sizeof *m->last);
     m->unscaled[m->count] = 0;
     return factor;
@@ -46,7 +46,7 @@ static tally_real unscale(stage_model *m)
 
 static void scale(stage_model *m, tally_real factor)
 {
-    if (factor <= 0) return;
+    if (!m->last || factor <= 0) return;
     memcpy(m->unscaled, m->last, m->count * sizeof *m->last);
     m->unscaled[m->count] = factor;
     for (size_t i = 0; i < m->count; i++)
