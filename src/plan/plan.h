@@ -1,24 +1,17 @@
-/* plan.h — decides the options of a run: plan = f(request, facts, candidate).
+/* plan.h — decides the options of a run, in four steps.  A request and a plan are both `settings`.
  *
- *     request.c, inheritance.c   what a command asks for: settings, each with its origin
- *     plan/resume/options.c       the stored options of a run that continues
- *     facts.c                    the data, the model and the machine
- *     components.c, precision.c  what needs no facts: the mode, optimizer, schedule and precision
- *     order.c                    the order of the samples
- *     sparse.c                   the model, epochs and rate for sparse features
- *     batch.c                    batch size, accumulation and epochs
- *     scaling.c                  the largest batch size that keeps the quality; what a long run is
- *     rate.c                     learning rate, warm-up and weight decay
- *     objective.c                the rules that need no data, for a program's own gradient
- *     exchange/form.c            the levels, replies and buckets of the exchange
- *     batch_norm.c               whose statistics batch normalization uses
- *     plan/recipe/recipe_constants.h   the tuned constants of all rules
- *     plan/recipe/recipe.h             what each method changes
- *     describe.c, report.c       a plan as JSON, and its messages
- *     preset.c                   the plan of a strategy, for help
+ *     parse    request/, resume/   flags, a run file and a stored run become settings, each with its origin
+ *     select   method/             the strategy's components and the defaults that they imply; conflicts
+ *     derive   recipe/             the mode, and all-reduce's values for the facts (facts.h);
+ *              corrections/        what each method changes of them;
+ *              exchange/           the levels, replies and buckets
+ *     store    store/              the options as JSON, for a manifest or a run file
  *
- * A request and a plan are settings.  A plan keeps each derived value with its
- * reason (plan/method/derived.h).  All functions are local. */
+ * An option has the first of these values: a setting, a derived value, the strategy's (request/strategy.c),
+ * the default that a component implies, its own default (request/options.c).  So a learning rate that no
+ * flag gives comes from recipe/rate.c and the method's file in corrections/, with the numbers of
+ * recipe/recipe_constants.h; in the fixed mode it comes from the last three.  Each derived value keeps its
+ * reason, which a dry run prints.  cost/ compares plans for --strategy auto.  All functions are local. */
 
 #ifndef TALLY_PLAN_PLAN_H
 #define TALLY_PLAN_PLAN_H
@@ -30,23 +23,24 @@
 #define PLANNED_OPTIONS                                                                \
     "augment rule rate schedule warmup clip batch accumulate epochs trainer consistency mix outer exchange codec bucket"
 
-/* Resolves the request for a new run.  start: the description of the run of --init-from, or NULL. */
+/* Completes and resolves the request for a new run; resume/resume.h has those for a run that continues.
+ *  start: the description of the run of --init-from, or NULL. */
 tally_status plan_prepare(settings *request, const json_t *start);
 
-/* Resolves a request in place, as far as that needs no facts.  May be called again. */
+/* Selects the method and the mode of a request, in place.  That needs no facts.  May be called again. */
 tally_status plan_resolve(settings *request);
 
-/* *plan <- the options of the request on this data and machine.  It depends only on the arguments,
+/* Derives the options of the request for this data and machine.  It depends only on the arguments,
  * and measures nothing.  facts NULL: as plan_resolve.  candidate: takes the place of --strategy, or is
  * NULL.  The caller closes the plan with tally_settings_close, after a failure too. */
 tally_status plan_compute(const settings *request, const plan_facts *facts,
                           const plan_candidate *candidate, settings *plan);
 
-/* Gives a run that plan of its own settings.  What tally_settings_record has set stays. */
-tally_status plan_apply(settings *run, const plan_facts *facts,
+/* Replaces settings by that plan of theirs.  What tally_settings_record has set stays. */
+tally_status plan_apply(settings *s, const plan_facts *facts,
                         const plan_candidate *candidate);
 
 /* Only the rules for a strategy's rounds, for a resolved run without data. */
-tally_status plan_rounds(settings *run, uint64_t steps);
+tally_status plan_rounds(settings *s, uint64_t steps);
 
 #endif

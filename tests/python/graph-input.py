@@ -180,9 +180,9 @@ class Graphs(unittest.TestCase):
 
     def test_resume(self) -> None:
         nodes().assign(a=1000 * X[:, 0]).to_csv("nodes.csv", index=False)
-        weights(f"{TABLES} --recipe manual --precision float --output half")
+        weights(f"{TABLES} --recipe manual --batch-size 32 --precision float --output half")
         self.assertEqual(train("--resume half --steps 18")["final_weights_xxh3"],
-                         train(f"{TABLES} --recipe manual --precision float --model softmax --steps 18")["final_weights_xxh3"])
+                         train(f"{TABLES} --recipe manual --batch-size 32 --precision float --model softmax --steps 18")["final_weights_xxh3"])
         edges()[:-200].to_csv("edges.csv", index=False)
         self.assertIn("data", run("train --resume half --steps 20 --quiet").stderr)
 

@@ -31,7 +31,7 @@
 #define OWN    SGD "shards=dirichlet:alpha=2 "
 #define VOTE   OWN "strategy=vote rule=signum rate=0.01 "
 #define PDADMM "strategy=pdadmm checkpoint_every=11 trainer.iterations=16 "
-#define RECIPE PDADMM "recipe=derived trainer.refresh=3 "
+#define RECIPE PDADMM "recipe=derived trainer.refresh=3 trainer.quantize=none "
 #define SERVER "trainer=server:nap=0.01,in_flight=1 rule=sgd rate=0.05 "
 #define ASYNC  OWN SERVER
 /* Sizes that no number of ranks and no word divides. */

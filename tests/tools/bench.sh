@@ -166,7 +166,7 @@ PYTHON
 # ---- train --target ----
 # On the virtual clock: as long, and as many bytes, as tally train takes for so many steps,
 # after which so much is right, and before not.
-what="--data digits --model mlp:hidden=32 --threads 1 --validate 200 --epochs 4 --recipe fixed --comm sim:ranks=4,alpha=5e-5,beta=8e-9"
+what="--data digits --model mlp:hidden=32 --threads 1 --validate 200 --epochs 4 --recipe manual --batch-size 32 --precision float --comm sim:ranks=4,alpha=5e-5,beta=8e-9"
 race="$TALLY bench train $what --target 0.85 --look-every 4 --rounds 1"
 race="$race --compare allreduce:lr=0.05,vote:lr=2e-3,optimizer.beta=0.8,async:rate=0.05,trainer.in_flight=1,pdadmm,vote:rate=1e-9 --json"
 $race >"$work/race" 2>"$work/err" || fail "train --target: $(cat "$work/err")"
@@ -274,12 +274,12 @@ grep -q "warning" "$work/out" && fail "a warning without need: $(cat "$work/out"
 grep -q "warning" "$work/out" && fail "a warning without need: $(cat "$work/out")"
 # More ranks than samples; every count of many has its sentences.
 "$TALLY" bench predict --net sim:alpha=0,beta=0 --data digits --batch 8 --bare --compute 1 --scaling strong --csv \
-    --recipe fixed --ranks 8,7,9,1000000 >"$work/csv" || fail "bench predict"
+    --recipe manual --batch-size 32 --precision float --ranks 8,7,9,1000000 >"$work/csv" || fail "bench predict"
 awk -F, '$2 ~ /ring/ { compute[$1] = $5 } END {
     exit !(compute[7] > compute[8] && compute[8] > 0 && compute[8] == compute[9])
 }' "$work/csv" || fail "whole samples: $(cat "$work/csv")"
 "$TALLY" bench predict --net sim:alpha=1e-3,beta=0 --data digits --batch 8 --bare --compute 1e-9 --scaling strong \
-    --recipe fixed --ranks "$(seq -s, 2 65)" >"$work/out" || fail "bench predict"
+    --recipe manual --batch-size 32 --precision float --ranks "$(seq -s, 2 65)" >"$work/out" || fail "bench predict"
 [ "$(grep -c "is fastest" "$work/out")" -eq 64 ] || fail "not a sentence for each: $(cat "$work/out")"
 grep -q "warning: 65 ranks share 8 samples: 57 of them have none" "$work/out" || fail "no warning: $(cat "$work/out")"
 "$TALLY" bench predict --net sim:alpha=1e-5,beta=1e-9,node=4 --data digits --steps 3 --codec topk:k=0.01 --ranks 8 \

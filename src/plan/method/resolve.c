@@ -82,31 +82,21 @@ static const tally_about *implier_of(const settings *s, const tally_family *fami
     return tally_spec_member(&tally_model_family, model->value);
 }
 
-/* Opens a member with the defaults that another implies ("gamlp.init=uniform"), under the
- * pairs of its spec. */
-static tally_status open_implied(const tally_family *family, const tally_about *implier,
-                                 const char *spec, const tally_about **about,
-                                 void **opened)
+/* Sets the keys that another member implies ("gamlp.init=uniform"), unless the spec has them. */
+static tally_status set_implied(const tally_about *implier, const char *spec,
+                                const tally_about *about, void *opened)
 {
-    const char *pairs = strchr(spec, ':');
-    char joined[2 * TALLY_SPEC_MOST], key[2 * TALLY_LABEL_MOST];
-    size_t used = 0, count = 0;
+    char key[2 * TALLY_LABEL_MOST], value[TALLY_IMPLIED_MOST];
 
-    tally_text_append(joined, sizeof joined, &used, "%.*s", (int)strcspn(spec, ":"),
-                      spec);
-    TALLY_TRY(tally_family_find(family, joined, about));
-    for (const tally_option *o = (*about)->options; o && o->name; o++) {
-        snprintf(key, sizeof key, "%s.%s", (*about)->name, o->name);
-        const tally_substring value = tally_implied_default(implier, key);
+    for (const tally_option *o = about->options; implier && o && o->name; o++) {
+        snprintf(key, sizeof key, "%s.%s", about->name, o->name);
+        const tally_substring implied = tally_implied_default(implier, key);
 
-        if (value.at)
-            tally_text_append(joined, sizeof joined, &used, "%c%s=%.*s",
-                              count++ ? ',' : ':', o->name, (int)value.length,
-                              value.at);
+        if (!implied.at || tally_spec_value(about, spec, o->name).at) continue;
+        snprintf(value, sizeof value, "%.*s", (int)implied.length, implied.at);
+        TALLY_TRY(tally_options_set(about->name, about, opened, o->name, value));
     }
-    if (pairs && pairs[1])
-        tally_text_append(joined, sizeof joined, &used, ",%s", pairs + 1);
-    return tally_family_open(family, count ? joined : spec, about, opened);
+    return TALLY_OK;
 }
 
 /* With a loss or class weights of the user's, the label of a table is not tested for counts. */
@@ -133,13 +123,11 @@ static tally_status resolve_member(const settings *s, const tally_option *o,
     tally_status status;
     size_t used = strlen(text);
 
-    if (implier_of(s, family))
-        TALLY_TRY(open_implied(family, implier_of(s, family), spec, &about, &opened));
-    else if (!tally_spec_is_word(family, spec))
+    if (!tally_spec_is_word(family, spec))
         TALLY_TRY(tally_family_open(family, spec, &about, &opened));
-    status = insists_on_classes(s, family, spec)
-                 ? tally_options_set(o->name, about, opened, "regression", "false")
-                 : TALLY_OK;
+    status = set_implied(implier_of(s, family), spec, about, opened);
+    if (!status && insists_on_classes(s, family, spec))
+        status = tally_options_set(o->name, about, opened, "regression", "false");
     if (!status) status = set_keys(s, o, from, about, opened);
     if (used) tally_text_append(text, most, &used, "+");
     if (!status) status = tally_spec_print(about, opened, text + used, most - used);

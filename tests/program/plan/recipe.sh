@@ -91,7 +91,7 @@ resolves 1 "optimizer=momentum.*beta=0.8.*" "${mlp[@]}" --optimizer.beta 0.8
 resolves 1 "optimizer=momentum.* lr=0.016" --data mnist1k --optimizer momentum
 resolves 4 "optimizer=adamw:beta1=0.5,.*decay=0.2" "${mlp[@]}" --weight-decay 0.2 --optimizer.beta1 0.5 --strategy async
 resolves 4 "optimizer=adamw.* schedule=cosine.* lr=0.001 batch-size=8" "${mlp[@]}" --lr 0.001 --recipe derived
-resolves 16 "optimizer=momentum.* lr=0.1 batch-size=32 epochs=10" "${mlp[@]}" --recipe fixed
+resolves 16 "optimizer=momentum.* lr=0.1 batch-size=8 epochs=10" "${mlp[@]}" --recipe fixed
 resolves 1 "warmup=0 lr=0.0066" "${mlp[@]}" --schedule constant
 resolves 4 "batch-size=50 epochs=3" "${mlp[@]}" --batch-size 50 --epochs 3
 resolves 4 "batch-size=24 accumulate=1" "${mlp[@]}" --global-batch-size 96
