@@ -45,9 +45,9 @@ TALLY_API tally_status tally_dist_optimizer_new(tally_dist_optimizer **o);
  * output, log_every, trace or trace_spans for a record of the communication.
  *
  * A vote has signum, and a strategy with local steps or a server has adamw, unless the program
- * sets the trainer's key `servers`.  Otherwise the default optimizer is sgd, which also applies
- * the update of the program's own optimizer if that is passed as the gradient, with a learning
- * rate of 1.
+ * sets the trainer's key `servers`.  A robust aggregate has local_momentum, which takes SGD's
+ * learning rate.  Otherwise the default optimizer is sgd, which also applies the update of the
+ * program's own optimizer if that is passed as the gradient, with a learning rate of 1.
  *
  * With any optimizer but sgd a parameter server follows the recipe of `tally train`: it uses
  * look-ahead, and adapts the learning rate, SGD's momentum and Adam's unset betas to the

@@ -20,10 +20,12 @@
 #include <string.h>
 #include <xxhash.h>
 
-static const char *const stored_options[] = {"exchange", "codec", "mix", "rule"};
+static const char *const stored_options[] = {"exchange", "codec", "mix", "rule",
+                                             "groups"};
 
 enum {
     STORED_OPTIONS = sizeof stored_options / sizeof *stored_options,
+    GROUPS = STORED_OPTIONS - 1,
     MAX_METADATA = 2 * TALLY_STATE_MAX_KEYS + 7, /* with step, rule, group and NULL */
     STORED_SPEC_MAX = 4096,
     SHARED_SPEC_MAX = 256 /* a longer spec has only given keys, which all ranks have */
@@ -179,7 +181,11 @@ static void read_method(const tally_program_state *s, const tally_safetensors *f
                         stored_method *method)
 {
     method->step = step_of(file);
-    for (size_t i = 0; i < STORED_OPTIONS; i++) {
+    /* Ranks that were saved outside of groups have different weights. */
+    if (s->group[0] && !tally_safetensors_metadata(file, "group") &&
+        !tally_config_says(s->run, "groups"))
+        method->specs[GROUPS][0] = '0';
+    for (size_t i = 0; i < GROUPS; i++) {
         const char *option = stored_options[i];
         const char *stored = s->optimizer && strcmp(option, "rule") == 0
                                  ? stored_optimizer(s, file)

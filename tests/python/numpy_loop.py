@@ -93,6 +93,13 @@ def test_the_first_step_is_that_of_adamw_from_rank_0():
     assert_equal(optimizer.finish(), tree(2))
 
 
+def test_a_vote_and_a_robust_aggregate_take_signum():
+    for options in {"exchange": "vote"}, {"aggregate": "median"}:
+        optimizer = tally.DistOptimizer(tree(0), **options)
+        assert b'"rule":"signum' in optimizer.state(), options
+        optimizer.finish()
+
+
 def test_resumes_bit_for_bit():
     methods = [{"strategy": name} for name in ("vote", "powersgd", "diloco", "sparseloco")]
     methods += [{"compression": "topk:k=0.1"}, {"mix": "gossip"}] + [{"strategy": "async"}] * (SIZE == 1)

@@ -35,7 +35,8 @@ static bool has_adamw_strategy(const tally_run *run)
            (needs_servers(run) && plan_strategy_has(s, "fitted_server"));
 }
 
-/* Callers pass a learning rate for SGD, unless the method has an optimizer of its own. */
+/* Callers pass a learning rate for SGD, unless the method has an optimizer of its own.  The workers'
+ * momentum, which a robust aggregate needs, takes that rate too. */
 static tally_status set_optimizer(tally_run *run)
 {
     if (tally_settings_winner(run->config, "rule")) return TALLY_OK;
@@ -44,10 +45,10 @@ static tally_status set_optimizer(tally_run *run)
     TALLY_TRY(run_plan_resolve(run));
     const recipe r = recipe_of(run->config, NULL);
 
-    if (!plan_has_general_optimizer(&r)) return TALLY_OK;
-    /* The workers' momentum is a mean of gradients, so it has the learning rate of SGD. */
-    return tally_run_set(run, "rule",
-                         majority_optimizer(&r) ? "local_momentum" : "sgd");
+    if (majority_optimizer(&r) && !r.has[CAP_sign_aggregate])
+        return tally_run_set(run, "rule", "local_momentum");
+    return plan_has_general_optimizer(&r) ? tally_run_set(run, "rule", "sgd")
+                                          : TALLY_OK;
 }
 
 /* The recipe's rate is for Adam, and momentum SGD can diverge at it.  With u updates in a step,
@@ -75,6 +76,8 @@ tally_status dist_resolve_options(tally_dist_optimizer *o)
 {
     tally_config_close(&o->run);
     TALLY_TRY(tally_config_copy(&o->run, &o->request, NULL));
+    TALLY_TRY(
+        tally_run_set(&o->run, "steps", "1000000000")); /* the run has no known end */
     TALLY_TRY(set_optimizer(&o->run));
     if (needs_servers(&o->run))
         TALLY_TRY(tally_run_set(&o->run, "trainer.servers", "all"));

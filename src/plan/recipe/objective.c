@@ -29,6 +29,12 @@ static bool keeps_optimizer(const recipe *r)
 void objective_choose_components(recipe *r)
 {
     if (!has_rules(r)) return;
+    const char *robust = majority_optimizer(r);
+
+    if (robust && !tally_settings_given(r->settings, "rule") &&
+        !plan_is_given(r->settings, "rate"))
+        recipe_choose(r, "rule", robust,
+                      "a robust aggregate needs the workers' momentum");
     if (is_standard_method(r) && !keeps_optimizer(r)) server_choose_consistency(r);
     if (plan_preset_round(r) > 0) rounds_choose_keys(r);
 }

@@ -199,6 +199,7 @@ static const options resumed[][2] = {
     {{"compression", "sign:block=192", "optimizer", "adamw:beta1=0.6"},
      {"compression", "sign", "optimizer", "adamw"}                                          },
     {{"exchange", "vote:feedback=0", "optimizer", "adamw"},             {"exchange", "vote"}},
+    {{"mix", "gossip:graph=ring", "groups", "0"},                       {"mix", "gossip"}   },
     {{"strategy", "diloco", "mix.every", "4", "optimizer", "sgd"},
      {"strategy", "diloco"}                                                                 },
 };
@@ -234,7 +235,7 @@ static tally_status resume_with_stored_options(tally_comm *c, void *context)
 Test(dist_optimizer, resumes_with_its_stored_options)
 {
     for (size_t i = 0; i < sizeof resumed / sizeof *resumed; i++)
-        expect_ok(tally_launch("sim:ranks=3", resume_with_stored_options,
+        expect_ok(tally_launch("sim:ranks=6,node=2", resume_with_stored_options,
                                (void *)resumed[i]));
 }
 
@@ -366,14 +367,16 @@ Test(dist_optimizer, async_has_adamw_unless_the_program_places_the_servers)
 Test(dist_optimizer, only_plain_gradients_default_to_sgd)
 {
     static const char *const rows[][3] = {
-        {"strategy",    "allreduce",  "sgd"   },
-        {"strategy",    "powersgd",   "sgd"   },
-        {"compression", "sign",       "sgd"   },
-        {"mix",         "outer",      "sgd"   },
-        {"strategy",    "diloco",     "adamw" },
-        {"strategy",    "sparseloco", "adamw" },
-        {"strategy",    "vote",       "signum"},
-        {"exchange",    "vote",       "signum"},
+        {"strategy",    "allreduce",  "sgd"           },
+        {"strategy",    "powersgd",   "sgd"           },
+        {"compression", "sign",       "sgd"           },
+        {"mix",         "outer",      "sgd"           },
+        {"strategy",    "diloco",     "adamw"         },
+        {"strategy",    "sparseloco", "adamw"         },
+        {"strategy",    "vote",       "signum"        },
+        {"exchange",    "vote",       "signum"        },
+        {"aggregate",   "median",     "local_momentum"},
+        {"aggregate",   "majority",   "signum"        },
     };
 
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
