@@ -1,4 +1,6 @@
-"""Every interface sends the same bytes over the busiest link, and these do not grow with the hosts.
+"""The bytes over the busiest link are those of the formula, and do not grow with the hosts.
+
+table.py compares the interfaces on one host; here they must also find the two levels.
 
     link_bytes.py                 the command and the C interfaces, on simulated hosts
     link_bytes.py CLUSTER PYTHON  what needs real ranks, on the four hosts of a launch/cluster
@@ -29,11 +31,8 @@ class Method(NamedTuple):
             return self.message * (7 / 8 + 4 * 7 / 64) + self.reply * 63 / 64
         return (hosts - 1) * min((self.message + self.reply) / hosts, self.message)
 
-    def options_for(self, has_optimizer):
-        return {"strategy": "vote"} if has_optimizer and self.options == {"exchange": "vote"} else self.options
-
-    def flags(self, has_optimizer=True):
-        return [word for name, value in self.options_for(has_optimizer).items() for word in (f"--{name}", value)]
+    def flags(self):
+        return [word for name, value in self.options.items() for word in (f"--{name}", value)]
 
 
 FOUR_BITS, SIGNS = 4 / 8 + 4 / 512, 1 / 8 + 4 / 4096  # with a scale for each block
@@ -106,7 +105,7 @@ def of_headers(layout, method):
         return busiest(map(str.split, lines))
 
     return {"run.h": sent("run", *layout.job, *method.flags()) / layout.weights(),
-            "sync.h": sent("sync", *method.flags(has_optimizer=False)) / layout.weights(has_biases=False),
+            "sync.h": sent("sync", *method.flags()) / layout.weights(has_biases=False),
             "dist_optimizer.h": sent("dist_optimizer", *method.flags()) / layout.weights(has_biases=False)}
 
 
@@ -202,7 +201,7 @@ def faults(layout, name, row):
 def main():
     failed = not sys.argv[1:] and not check_all_purposes()
     for layout, name, row in real_rows(*sys.argv[1:]) if sys.argv[1:] else simulated_rows():
-        row.update(of_headers(layout, METHODS[name]))
+        row.update(of_headers(layout, METHODS[name]) if layout.sizes[0] > 1 else {})
         print(f"{layout.name:9}{name:7}formula {METHODS[name].formula(len(layout.sizes)):.3f}",
               *(f"{interface} {sent:.3f}" for interface, sent in row.items()), sep="  ")
         for fault in faults(layout, name, row):

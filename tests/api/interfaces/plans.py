@@ -69,19 +69,25 @@ class Plans(unittest.TestCase):
 
     def check(self, flags):
         with self.subTest(flags):
-            ours, theirs = program(flags), command(flags)
-            self.assert_same(ours, theirs)
-            loses_pushes = plan(ours)["trainer"].startswith("server")  # those in flight at the checkpoint
-            self.assert_same(program(f"{flags} {resume(ours)}"), command(resume(theirs)) if loses_pushes else ours)
+            ours = program(flags)
+            self.assert_same(ours, command(flags))
+            self.check_resume(flags, ours)
 
-    def test_shortest_command_of_each_strategy(self):
+    def check_resume(self, flags, run):
+        loses_pushes = plan(run)["trainer"].startswith("server")  # those in flight at the checkpoint
+        self.assert_same(program(f"{flags} {resume(run)}"), command(resume(run)) if loses_pushes else run)
+
+    def test_each_strategy_resumes(self):
+        """table.py compares their new runs with the command's."""
         strategies = re.findall(r"(?m)^## (\w+)$", STRATEGIES.read_text())
         self.assertIn("pdadmm", strategies)
         for strategy in strategies:
-            self.check(f"{DENSE} --strategy {strategy}")
+            with self.subTest(strategy):
+                flags = f"{DENSE} --strategy {strategy}"
+                self.check_resume(flags, program(flags))
 
     def test_given_options_and_other_data(self):
-        for flags in "--lr 0.002", "--optimizer muon --compression qsgd:norm=inf", "--exchange vote", "--accumulate 2":
+        for flags in "--lr 0.002", "--optimizer muon --compression qsgd:norm=inf", "--accumulate 2":
             self.check(f"{DENSE} {flags}")
         self.check(TABLE)
         self.check(f"{SPARSE} {BAG}")

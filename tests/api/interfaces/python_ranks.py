@@ -51,7 +51,7 @@ def of_ddp(hook=None):
 def of_libraries(method):
     arrays = {"weight": torch.randn(WIDTH, WIDTH).numpy()}
     exchange = tally.Exchange(arrays, **method.options)
-    optimizer = tally.DistOptimizer(arrays, **method.options_for(has_optimizer=True))
+    optimizer = tally.DistOptimizer(arrays, **method.options)
     row = {"Exchange": measure(lambda: exchange.mean(arrays)), "DistOptimizer": measure(lambda: optimizer.step(arrays, 0.01))}
     exchange.close()
     optimizer.finish()
@@ -71,7 +71,7 @@ def under_runner(rows):
     dist.init_process_group("gloo")
     runner = next(o for o in gc.get_objects() if type(o) is TwoLevels)
     for name, method in METHODS.items():
-        runner._use(Strategy({"strategy": "allreduce", **method.options_for(has_optimizer=True)}))
+        runner._use(Strategy({"strategy": "allreduce", **method.options}))
         rows[name]["runner"] = of_ddp()
     if dist.get_rank() == 0:
         print(json.dumps(rows))

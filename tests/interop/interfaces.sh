@@ -1,0 +1,12 @@
+#!/usr/bin/env bash
+# The same words give the same method in every interface: see api/interfaces/table.py.
+# shellcheck source=tests/program/lib.sh
+. "$(dirname "$0")/../program/lib.sh"
+# shellcheck source=tests/interop/python-lib.sh
+. "$(dirname "$0")/python-lib.sh"
+use_pytorch_2
+use_package
+
+cd "$work" || exit 1
+"$python" -B "$root/tests/api/interfaces/table.py" || fail "see the table"
+finish
