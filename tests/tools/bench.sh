@@ -274,12 +274,12 @@ grep -q "warning" "$work/out" && fail "a warning without need: $(cat "$work/out"
 grep -q "warning" "$work/out" && fail "a warning without need: $(cat "$work/out")"
 # More ranks than samples; every count of many has its sentences.
 "$TALLY" bench predict --net sim:alpha=0,beta=0 --data digits --batch 8 --bare --compute 1 --scaling strong --csv \
-    --recipe manual --batch-size 32 --precision float --ranks 8,7,9,1000000 >"$work/csv" || fail "bench predict"
+    --recipe manual --precision float --ranks 8,7,9,1000000 >"$work/csv" || fail "bench predict"
 awk -F, '$2 ~ /ring/ { compute[$1] = $5 } END {
     exit !(compute[7] > compute[8] && compute[8] > 0 && compute[8] == compute[9])
 }' "$work/csv" || fail "whole samples: $(cat "$work/csv")"
 "$TALLY" bench predict --net sim:alpha=1e-3,beta=0 --data digits --batch 8 --bare --compute 1e-9 --scaling strong \
-    --recipe manual --batch-size 32 --precision float --ranks "$(seq -s, 2 65)" >"$work/out" || fail "bench predict"
+    --recipe manual --precision float --ranks "$(seq -s, 2 65)" >"$work/out" || fail "bench predict"
 [ "$(grep -c "is fastest" "$work/out")" -eq 64 ] || fail "not a sentence for each: $(cat "$work/out")"
 grep -q "warning: 65 ranks share 8 samples: 57 of them have none" "$work/out" || fail "no warning: $(cat "$work/out")"
 "$TALLY" bench predict --net sim:alpha=1e-5,beta=1e-9,node=4 --data digits --steps 3 --codec topk:k=0.01 --ranks 8 \

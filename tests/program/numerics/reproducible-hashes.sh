@@ -19,7 +19,7 @@ done
 
 # hash_of ISA THREADS OPTIONS...
 hash_of() {
-    TALLY_ISA=$1 "$TALLY" train --reproducible --recipe manual --precision float --steps 2 --warmup 0 --validate 0 --threads "${@:2}" \
+    TALLY_ISA=$1 "$TALLY" train --reproducible --recipe manual --precision float --batch-norm sync --steps 2 --warmup 0 --validate 0 --threads "${@:2}" \
         --quiet --json 2>err | field final_model_xxh3
 }
 

@@ -16,7 +16,7 @@ expect_losses() {
 
 # train RUN RANKS OPTIONS: 20 steps of the current options on simulated ranks, whose sends wait for their receives.
 train() {
-    "$TALLY" train --steps 20 --log-every 1 --threads 1 --quiet --json --recipe manual --precision float "${options[@]}" --output "$1" \
+    "$TALLY" train --steps 20 --log-every 1 --threads 1 --quiet --json --recipe manual --precision float --batch-norm sync "${options[@]}" --output "$1" \
         --comm "sim:ranks=$2,rendezvous=true" "${@:3}" >"$1.json" || fail "$*"
 }
 
@@ -32,7 +32,7 @@ train one 1 --accumulate 6
 train five 5 --accumulate 6 --pipeline 5
 train all 6 --accumulate 3 --pipeline 3 --zero --recompute
 ranks 2 train "${options[@]}" --steps 20 --log-every 1 --threads 1 --quiet --json --accumulate 6 --pipeline 2 \
-    --recipe manual --precision float --output real --trace trace.json >real.json || fail "2 ranks"
+    --recipe manual --precision float --batch-norm sync --output real --trace trace.json >real.json || fail "2 ranks"
 for run in five all real; do expect_losses one "$run"; done
 [ "$(field parameters <one.json)" = "$(grep -o '"parameters":[0-9]*,"precision' all.json | tr -dc 0-9)" ] ||
     fail "parameters: $(cat all.json)"
