@@ -13,9 +13,11 @@ static bool searches(const settings *s)
            plan_strategy_has(s, "fitted_server");
 }
 
-static bool is_open(const settings *s, const tally_choice *c, bool has_chosen)
+static bool is_open(const settings *s, const settings *plan, const char *name,
+                    bool has_chosen)
 {
-    const char *name = c->option->name;
+    const tally_choice *c = tally_selection_option(&s->selection, name);
+    char reason[DERIVED_REASON_MAX];
 
     if (plan_is_given(s, name)) return false;
     if (tally_config_field_is_of(name, "model")) return c->implied_by;
@@ -24,7 +26,7 @@ static bool is_open(const settings *s, const tally_choice *c, bool has_chosen)
     /* With given keys these stay one line, so that a key can be edited there. */
     if (tally_config_field_is_of(name, "trainer consistency") && c->given) return false;
     if (tally_config_field_is_of(name, "trainer consistency mix outer exchange codec"))
-        return !has_chosen;
+        return !has_chosen && (!c->given || tally_derived_reason(plan, name, reason));
     return tally_config_field_is_of(name, PLANNED_OPTIONS " validate");
 }
 
@@ -47,8 +49,7 @@ tally_status plan_describe(const settings *request, const settings *plan,
     *options = tally_config_json(request->resolved);
     if (!*options || !planned) return TALLY_FAIL(OPTION, "%s", tally_error_sentence());
     for (const tally_option *o = tally_config_about.options; o->name; o++) {
-        if (is_open(request, tally_selection_option(&request->selection, o->name),
-                    has_chosen))
+        if (is_open(request, plan, o->name, has_chosen))
             fits &= set_open(request, o->name, *options);
         else if (tally_config_field_is_of(o->name, PLANNED_OPTIONS " balance"))
             fits &=
