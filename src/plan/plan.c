@@ -6,7 +6,6 @@
 #include "plan/corrections/admm_layout.h"
 #include "plan/exchange/form.h"
 #include "plan/method/validation.h"
-#include "plan/recipe/scaling.h"
 #include "plan/recipe/sparse.h"
 #include "plan/request/names.h"
 
@@ -49,23 +48,16 @@ static tally_status choose_numbers(recipe *r)
         plan_choose_exchange(r);
         return r->status;
     }
+    plan_choose_optimizer_keys(r);
     plan_choose_rate(r);
+    if (r->settings->mode != PLAN_FIXED) plan_choose_warmup(r);
     adapt_admm(r);
     if (r->settings->mode != PLAN_FIXED && has_preset_rounds(r))
         rounds_adapt(r, plan_preset_round(r));
-    if (r->rate_reason[0]) recipe_set(r, "rate", r->rate, "%s", r->rate_reason);
-    if (r->rate_reason[0] && r->settings->mode != PLAN_FIXED &&
-        r->settings->resolved->rate < r->rate / VERY_LOW_RATE_RATIO)
-        r->settings->warnings.higher_rate = r->rate;
     plan_choose_exchange(r);
     plan_choose_batch_norm(r);
     plan_choose_length(r);
     return r->status;
-}
-
-static bool depends_on_rate(const settings *run)
-{
-    return run->depends_on_rate;
 }
 
 static bool has_conflict(const settings *run)
@@ -79,19 +71,12 @@ tally_status plan_resolve(settings *request)
 {
     const tally_status status = plan_choose_components(request, true);
 
-    if (!depends_on_rate(request) || !(status || has_conflict(request))) return status;
+    if (!request->depends_on_rate || !(status || has_conflict(request))) return status;
     tally_error_clear();
     if (!plan_choose_components(request, false) && !has_conflict(request))
         return TALLY_OK;
     tally_error_clear();
     return plan_choose_components(request, true);
-}
-
-/* Fewer steps at a rate that was chosen for a small batch would learn less. */
-static bool is_rate_too_low(const recipe *r)
-{
-    return scaling_applies(r) && scaling_growth(r) > 1 &&
-           r->settings->resolved->rate < r->rate / LOW_RATE_RATIO;
 }
 
 static tally_status begin_job(settings *plan, const plan_facts *facts,
@@ -101,23 +86,6 @@ static tally_status begin_job(settings *plan, const plan_facts *facts,
     TALLY_TRY(plan_choose_order(plan, facts));
     *r = recipe_of(plan, facts);
     return TALLY_OK;
-}
-
-static tally_status choose_with(settings *plan, const plan_facts *facts,
-                                bool rate_is_for_sgd, recipe *r)
-{
-    TALLY_TRY(begin_job(plan, facts, rate_is_for_sgd, r));
-    TALLY_TRY(choose_numbers(r));
-    if (!is_rate_too_low(r) || plan_is_given(r->settings, "batch")) return TALLY_OK;
-    const double batch = r->batch * r->workers, steps = r->steps;
-
-    TALLY_TRY(begin_job(plan, facts, rate_is_for_sgd, r));
-    r->keeps_steps = true;
-    TALLY_TRY(choose_numbers(r));
-    if (r->batch * r->workers <= batch && r->steps >= steps) return TALLY_OK;
-    /* On many ranks, the rules for a large batch leave more steps than those for a low rate. */
-    TALLY_TRY(begin_job(plan, facts, rate_is_for_sgd, r));
-    return choose_numbers(r);
 }
 
 /* A higher rate is meant for SGD.  The corrections of a synchronous method do not move that
@@ -135,30 +103,29 @@ static double max_adaptive_rate(const recipe *r)
     return fmax(2 * r->rate, may_rise ? rounding * r->synchronous_rate : 0);
 }
 
-/* A smaller batch has a lower rate, which must not turn an --lr that all-reduce accepts into one for SGD. */
-static double uncorrected_rate(settings *plan, const plan_facts *facts)
+/* Only the derived rate tells what --lr is meant for.  It is that of all-reduce's batch size, so that
+ * a compressor does not turn an --lr that all-reduce accepts into one for SGD. */
+static bool is_rate_for_sgd(settings *plan, const plan_facts *facts)
 {
     recipe r;
 
-    if (begin_job(plan, facts, false, &r)) return 0;
-    r.keeps_batch = true;
-    return choose_numbers(&r) ? 0 : r.synchronous_rate;
+    if (!begin_job(plan, facts, false, &r)) {
+        r.keeps_batch = r.has[CAP_synchronous];
+        if (!choose_numbers(&r) && !has_conflict(plan))
+            return plan->resolved->rate > max_adaptive_rate(&r);
+    }
+    tally_error_clear();
+    return true;
 }
 
 static tally_status choose_all(settings *plan, const plan_facts *facts)
 {
-    recipe r = {0};
-    const tally_status status = choose_with(plan, facts, false, &r);
+    recipe r;
+    tally_status status = begin_job(plan, facts, false, &r);
 
-    if (!depends_on_rate(plan)) return status;
-    if (!status && !has_conflict(plan) && plan->resolved->rate <= max_adaptive_rate(&r))
-        return TALLY_OK;
-    const bool is_adaptive = !status && !has_conflict(plan) && r.has[CAP_synchronous] &&
-                             recipe_correct_batch(&r).reason &&
-                             plan->resolved->rate <= 2 * uncorrected_rate(plan, facts);
-
-    tally_error_clear();
-    return choose_with(plan, facts, !is_adaptive, &r);
+    if (plan->depends_on_rate)
+        status = begin_job(plan, facts, is_rate_for_sgd(plan, facts), &r);
+    return status ? status : choose_numbers(&r);
 }
 
 static tally_status copy_request(const settings *request,
@@ -198,45 +165,14 @@ static void try_row_server(settings *plan, const plan_facts *facts)
     tally_error_clear();
 }
 
-static tally_status compute(const settings *request, const plan_facts *facts,
-                            const plan_candidate *candidate, settings *plan)
+tally_status plan_compute(const settings *request, const plan_facts *facts,
+                          const plan_candidate *candidate, settings *plan)
 {
     TALLY_TRY(copy_request(request, candidate, plan));
     if (!facts) return plan_resolve(plan);
     TALLY_TRY(choose_all(plan, facts));
     if (prefers_row_server(plan, facts)) try_row_server(plan, facts);
     return TALLY_OK;
-}
-
-static bool is_not_rate(const char *name)
-{
-    return strcmp(name, "rate") != 0;
-}
-
-tally_status plan_compute(const settings *s, const plan_facts *facts,
-                          const plan_candidate *candidate, settings *plan)
-{
-    const setting *rate = s->isolates_rate ? tally_settings_winner(s, "rate") : NULL;
-
-    if (!rate) return compute(s, facts, candidate, plan);
-    settings others = {0};
-    tally_status status = tally_settings_copy(&others, s, is_not_rate);
-
-    *plan = (settings){0};
-    if (!status) status = compute(&others, facts, candidate, plan);
-    tally_settings_close(&others);
-    if (status) return status;
-    /* A parameter server implies plain SGD only without a rate. */
-    recipe r = recipe_of(plan, facts);
-    const tally_choice *rule = plan_choice(&r, "rule");
-
-    if (rule->implied_by == plan_choice(&r, "trainer") &&
-        !tally_derived_find(r.settings, "rule"))
-        recipe_choose(&r, "rule", rule->value, "as without --lr");
-    TALLY_TRY(r.status);
-    TALLY_TRY(tally_settings_set(plan, "rate", rate->value));
-    /* Resolving again would put the derived numbers into the selection, which auto compares. */
-    return tally_settings_record(plan, "rate", rate->value);
 }
 
 static tally_status copy_option(const tally_option *o, const tally_config *from,

@@ -77,6 +77,7 @@ const tally_rule_ops tally_rule_adadelta = {
               .paper = "arXiv:1212.5701",
               .options = options,
               .options_size = sizeof(adadelta),
-              .slots = slots},
+              .slots = slots,
+              .brings = "rate=1\nprovides derived_rate"},
     .apply = apply,
 };

@@ -82,7 +82,7 @@ const tally_rule_ops tally_rule_adagrad = {
               .options = options,
               .options_size = sizeof(adagrad),
               .slots = slots,
-              .brings = "provides row_updates"},
+              .brings = "provides derived_rate row_updates"},
     .open = open,
     .apply = apply,
 };

@@ -24,12 +24,14 @@ static const tally_option options[] = {
     TALLY_END};
 
 const tally_rule_ops tally_rule_adam = {
-    .about = {.name = "adam",
-              .brief = "Adam: adaptive estimates of the first and second moments",
-              .paper = "arXiv:1412.6980",
-              .options = options,
-              .options_size = sizeof(tally_two_moments),
-              .slots = tally_two_moments_slots,
-              .brings = "rate=0.001\nprovides derived_rate row_updates sparse_adam"},
+    .about =
+        {.name = "adam",
+                .brief = "Adam: adaptive estimates of the first and second moments",
+                .paper = "arXiv:1412.6980",
+                .options = options,
+                .options_size = sizeof(tally_two_moments),
+                .slots = tally_two_moments_slots,
+                .brings =
+             "rate=0.001\nprovides derived_rate adam_steps row_updates sparse_adam"},
     .apply = tally_two_moments_apply,
 };

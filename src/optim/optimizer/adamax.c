@@ -90,6 +90,6 @@ const tally_rule_ops tally_rule_adamax = {
               .options = options,
               .options_size = sizeof(adamax),
               .slots = slots,
-              .brings = "rate=0.001"},
+              .brings = "rate=0.001\nprovides derived_rate adam_steps"},
     .apply = apply,
 };

@@ -66,7 +66,7 @@ const tally_rule_ops tally_rule_adamw = {
                 .slots = tally_two_moments_slots,
                 .brings =
              "rate=0.001\n"
-             "provides derived_rate row_updates sparse_adam output_layer_option optional_embedding_rate\n"
+             "provides derived_rate adam_steps row_updates sparse_adam output_layer_option optional_embedding_rate\n"
              "if !.output_ratio ignores rule.output: without output_ratio"},
     .apply = apply,
 };

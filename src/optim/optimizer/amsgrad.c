@@ -75,6 +75,6 @@ const tally_rule_ops tally_rule_amsgrad = {
               .options = options,
               .options_size = sizeof(tally_two_moments),
               .slots = slots,
-              .brings = "rate=0.001"},
+              .brings = "rate=0.001\nprovides derived_rate adam_steps"},
     .apply = apply,
 };

@@ -156,7 +156,7 @@ const tally_rule_ops tally_rule_lamb = {
               .options = options,
               .options_size = sizeof(tally_two_moments),
               .slots = tally_two_moments_slots,
-              .brings = "rate=0.01\n"
+              .brings = "rate=0.01\nprovides derived_rate\n"
                         "provides layerwise_update"},
     .whole = true,
     .apply = apply,

@@ -87,7 +87,7 @@ const tally_rule_ops tally_rule_lars = {
                 .options = options,
                 .options_size = sizeof(lars),
                 .slots = slots,
-                .brings = "rate=10\n"
+                .brings = "rate=10\nprovides derived_rate summed_momentum\n"
                    "provides layerwise_update"},
     .whole = true,
     .apply = apply,

@@ -67,6 +67,6 @@ const tally_rule_ops tally_rule_lion = {
               .options = options,
               .options_size = sizeof(lion),
               .slots = slots,
-              .brings = "rate=0.0003"},
+              .brings = "rate=0.0003\nprovides derived_rate sign_steps"},
     .apply = apply,
 };

@@ -64,7 +64,7 @@ const tally_rule_ops tally_rule_local_momentum = {
               .options = options,
               .options_size = sizeof(local_momentum),
               .slots = slots,
-              .brings = "provides worker_momentum"},
+              .brings = "provides derived_rate gradient_steps worker_momentum"},
     .propose = propose,
     .apply = apply,
 };

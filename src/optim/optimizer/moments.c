@@ -130,12 +130,14 @@ static const tally_slot slots[] = {
 };
 
 const tally_rule_ops tally_rule_moments = {
-    .about = {.name = "moments",
-              .brief = "generalized Adam: each component is an option",
-              .paper = "",
-              .options = options,
-              .options_size = sizeof(moments),
-              .slots = slots,
-              .brings = "rate=0.001"},
+    .about =
+        {.name = "moments",
+                .brief = "generalized Adam: each component is an option",
+                .paper = "",
+                .options = options,
+                .options_size = sizeof(moments),
+                .slots = slots,
+                .brings =
+             "rate=0.001\nprovides derived_rate\nif mean=ema square=ema power=0.5 provides adam_steps"},
     .apply = apply,
 };

@@ -123,7 +123,8 @@ static const tally_slot slots[] = {
 };
 
 static const char declaration[] =
-    "provides momentum_sgd\n"
+    "provides derived_rate gradient_steps momentum_sgd\n"
+    "if !form=ema provides summed_momentum\n"
     "defines method form\n"
     "if form=heavyball provides displacement_momentum\n"
     "if !form=buffer rejects .damp: damp requires form=buffer";

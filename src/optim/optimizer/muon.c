@@ -383,7 +383,7 @@ const tally_rule_ops tally_rule_muon = {
                 .brings =
              "rate=0.02\n"
              "defines method tensors\n"
-             "provides layerwise_update repeatable_work muon_matrices\n"
+             "provides derived_rate layerwise_update repeatable_work muon_matrices\n"
              "if tensors=hidden provides output_layer_option orthogonal_updates\n"
              "if tensors=hidden uses output adamw_ratio beta1 beta2 epsilon\n"
              "if signs=false uses beta1 beta2 epsilon\n"

@@ -128,7 +128,7 @@ const tally_rule_ops tally_rule_nadam = {
               .options = options,
               .options_size = sizeof(nadam),
               .slots = tally_two_moments_slots,
-              .brings = "rate=0.001"},
+              .brings = "rate=0.001\nprovides derived_rate adam_steps"},
     .open = open,
     .apply = apply,
     .close = close,

@@ -148,7 +148,8 @@ const tally_rule_ops tally_rule_nesterov = {
               .options = options,
               .options_size = sizeof(nesterov),
               .slots = slots,
-              .brings = "provides momentum_sgd\n"
+              .brings = "provides derived_rate gradient_steps momentum_sgd\n"
+                        "if !form=ema provides summed_momentum\n"
                         "defines method form\n"
                         "if form=buffer|lookahead|ema uses beta\n"
                         "if form=buffer provides gradient_at_weights"},

@@ -152,7 +152,7 @@ const tally_rule_ops tally_rule_onebit_adam = {
               .options = options,
               .options_size = sizeof(onebit_adam),
               .slots = slots,
-              .brings = "rate=0.001"},
+              .brings = "rate=0.001\nprovides derived_rate adam_steps"},
     .whole = true,
     .propose = propose,
     .apply = apply,

@@ -89,6 +89,6 @@ const tally_rule_ops tally_rule_radam = {
               .options = options,
               .options_size = sizeof(tally_two_moments),
               .slots = tally_two_moments_slots,
-              .brings = "rate=0.001"},
+              .brings = "rate=0.001\nprovides derived_rate adam_steps"},
     .apply = apply,
 };

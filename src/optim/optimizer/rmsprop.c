@@ -125,6 +125,7 @@ const tally_rule_ops tally_rule_rmsprop = {
               .options = options,
               .options_size = sizeof(rmsprop),
               .slots = slots,
-              .brings = "rate=0.001"},
+              .brings =
+                  "rate=0.001\nprovides derived_rate\nif beta=0 provides adam_steps"},
     .apply = apply,
 };

@@ -46,6 +46,6 @@ const tally_rule_ops tally_rule_sgd = {
               .paper = "Robbins and Monro 1951",
               .options = options,
               .options_size = sizeof(sgd),
-              .brings = "provides plain_sgd row_updates"},
+              .brings = "provides derived_rate gradient_steps plain_sgd row_updates"},
     .apply = apply,
 };

@@ -166,14 +166,15 @@ static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
 }
 
 const tally_rule_ops tally_rule_swats = {
-    .about = {.name = "swats",
-              .brief = "SWATS: starts with Adam, then switches to momentum SGD",
-              .paper = "arXiv:1712.07628",
-              .options = options,
-              .options_size = sizeof(swats),
-              .slots = slots,
-              .brings =
-                  "rate=0.001\nif .close ignores rule.relative: when close is set"},
+    .about =
+        {.name = "swats",
+                .brief = "SWATS: starts with Adam, then switches to momentum SGD",
+                .paper = "arXiv:1712.07628",
+                .options = options,
+                .options_size = sizeof(swats),
+                .slots = slots,
+                .brings =
+             "rate=0.001\nif .close ignores rule.relative: when close is set\nprovides derived_rate adam_steps"},
     .whole = true,
     .apply = apply,
 };

@@ -8,25 +8,23 @@
 #include "plan/recipe/recipe.h"
 
 #include <math.h>
-#include <stdlib.h>
 #include <string.h>
 
 /* A value of NULL leaves the trainer's default. */
 static const struct key {
     const char *name, *for_classes, *for_regression, *for_graphs;
-    bool is_coupled; /* a value far from these needs other values of the rest */
 } keys[] = {
-    {"trainer.precondition", "true",     "true",     NULL,   false},
-    {"trainer.init",         "mirrored", "mirrored", NULL,   false},
-    {"trainer.grow",         "none",     "none",     NULL,   false},
-    {"trainer.refresh",      "10",       "10",       NULL,   false},
-    {"trainer.nu",           "0.01",     "0.01",     "0.03", true },
-    {"trainer.rho",          "0.042",    "0.042",    "0.15", true },
-    {"trainer.mu",           "0.01",     "0.01",     "0.01", true },
-    {"trainer.input_norm",   "1.5",      "4",        "1.7",  false},
-    {"trainer.first",        "0.3",      "0.5",      "0.01", true },
-    {"trainer.iterations",   "40",       "100",      NULL,   false},
-    {"trainer.every",        NULL,       NULL,       "50",   false},
+    {"trainer.precondition", "true",     "true",     NULL  },
+    {"trainer.init",         "mirrored", "mirrored", NULL  },
+    {"trainer.grow",         "none",     "none",     NULL  },
+    {"trainer.refresh",      "10",       "10",       NULL  },
+    {"trainer.nu",           "0.01",     "0.01",     "0.03"},
+    {"trainer.rho",          "0.042",    "0.042",    "0.15"},
+    {"trainer.mu",           "0.01",     "0.01",     "0.01"},
+    {"trainer.input_norm",   "1.5",      "4",        "1.7" },
+    {"trainer.first",        "0.3",      "0.5",      "0.01"},
+    {"trainer.iterations",   "40",       "100",      NULL  },
+    {"trainer.every",        NULL,       NULL,       "50"  },
 };
 
 static const char *value_of(const recipe *r, const struct key *key)
@@ -35,35 +33,15 @@ static const char *value_of(const recipe *r, const struct key *key)
     return recipe_uses(r, "data.target") ? key->for_regression : key->for_classes;
 }
 
-static bool has_growth_stages(const recipe *r)
-{
-    const tally_substring grow = recipe_given(r, "trainer.grow"),
-                          iterations = recipe_given(r, "trainer.iterations");
-
-    return (grow.at && !tally_substring_is(grow, "none")) ||
-           (iterations.at && memchr(iterations.at, 'x', iterations.length));
-}
-
-bool admm_is_hand_tuned(const recipe *r)
-{
-    for (const struct key *key = keys; key < keys + sizeof keys / sizeof *keys; key++) {
-        if (!key->is_coupled || !recipe_given(r, key->name).at) continue;
-        const double ratio =
-            recipe_number(r, key->name) / strtod(value_of(r, key), NULL);
-
-        if (ratio < 0.5 || ratio > 2) return true;
-    }
-    return recipe_given(r, "trainer.deviation").at ||
-
-           (has_growth_stages(r) && !r->has[CAP_graph_nodes]);
-}
-
+/* Several numbers of iterations ask for growth stages. */
 void admm_choose_keys(recipe *r)
 {
-    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
-        if (value_of(r, &keys[i]))
-            recipe_choose(r, keys[i].name, value_of(r, &keys[i]),
-                          "the recipe of pdADMM");
+    const tally_substring counts = recipe_given(r, "trainer.iterations");
+    const bool grows = counts.at && memchr(counts.at, 'x', counts.length);
+
+    for (const struct key *key = keys; key < keys + sizeof keys / sizeof *keys; key++)
+        if (value_of(r, key) && !(grows && strcmp(key->name, "trainer.grow") == 0))
+            recipe_choose(r, key->name, value_of(r, key), "the recipe of pdADMM");
 }
 
 /* p moves only by whole levels, so the grid should end where the activations do.  Their size follows the

@@ -350,16 +350,6 @@ static void fit_memory(sizes *z)
 
 /* ---- all rules ---- */
 
-/* A given learning rate that is too low for the critical batch size suits half of it. */
-static double needed_steps(const sizes *z)
-{
-    const double samples = count_samples(z);
-
-    if (!z->recipe->keeps_steps) return NEEDED_STEPS;
-    return fmax(NEEDED_STEPS, scaling_long_run_weight(z->recipe, samples) * 2 *
-                                  samples / scaling_critical_batch(z->recipe, samples));
-}
-
 static void derive(sizes *z)
 {
     set_epochs(z, plan_base_batch(z->recipe));
@@ -370,7 +360,7 @@ static void derive(sizes *z)
         scale_epochs(z);
     } else {
         set_batch(z);
-        limit_batch(z, needed_steps(z));
+        limit_batch(z, NEEDED_STEPS);
         add_epochs(z);
     }
     if (correction && can_resize_batch(z) && z->workers > 1)
@@ -482,7 +472,7 @@ tally_status plan_choose_batch(recipe *r)
     fit_memory(&z);
     s->warnings = z.warnings;
     r->steps = count_steps(&z);
-    r->batch = global_batch(&z) / z.workers;
+    r->global_batch = global_batch(&z);
     if (z.warnings.wanted_batch)
         TALLY_TRY(store(s, "global_batch", &(quantity){.value = global_batch(&z)}, 0));
     TALLY_TRY(store(s, "batch", &z.batch, s->resolved->batch));

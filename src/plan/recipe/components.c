@@ -64,20 +64,21 @@ static bool model_says_sync(const recipe *r)
             !gives_all_keys(r, "model"));
 }
 
-/* Why --recipe auto keeps the fixed defaults, or NULL.  has_rules: the optimizer has rules. */
-static const char *why_fixed(const recipe *r, bool has_rules, bool rate_is_for_sgd)
+/* Why --recipe auto keeps the fixed defaults, or NULL.  is_replaceable: nothing has chosen the optimizer.
+ * is_sgd: the fixed defaults have SGD. */
+static const char *why_fixed(const recipe *r, bool is_replaceable, bool is_sgd,
+                             bool rate_is_for_sgd)
 {
     settings *s = r->settings;
-    const bool names_optimizer = plan_is_given(s, "rule"),
-               gives_rate = plan_is_given(s, "rate");
+    const bool gives_rate = plan_is_given(s, "rate");
 
-    if (names_optimizer && gives_rate) return "both --optimizer and --lr are given";
-    if (r->has[CAP_assumes_sgd] && !plan_derives_rate(r))
+    if (gives_rate && (plan_is_given(s, "rule") || (is_sgd && !is_replaceable)))
+        return "both --optimizer and --lr are given";
+    if (r->has[CAP_assumes_sgd] && r->has[CAP_gradient_steps])
         return "this method is designed for plain SGD";
     if (changes_update(r)) return "the recipe has no rules for this method";
-    if (!has_rules) return "the recipe has no rules for this optimizer";
-
-    s->depends_on_rate = gives_rate && s->resolved->rate >= MIN_SGD_RATE;
+    if (!r->has[CAP_derived_rate]) return "the recipe has no rules for this optimizer";
+    s->depends_on_rate = is_sgd && gives_rate && s->resolved->rate >= MIN_SGD_RATE;
     return s->depends_on_rate && rate_is_for_sgd
                ? "this --lr is high enough to be meant for SGD"
                : NULL;
@@ -104,10 +105,15 @@ static void choose_for_optimizer(recipe *r, bool rate_is_for_sgd)
     const bool is_general = !is_named && plan_has_general_optimizer(r);
     const bool is_replaceable = is_general && keys_suit(s, "rule", adamw);
     const bool is_standard = is_standard_method(r);
-    const bool has_rules = is_general ? is_replaceable : plan_derives_rate(r);
+    const bool has_model_optimizer = is_replaceable && is_standard &&
+                                     tally_implied_default(model->member, "rule").at;
+    const bool is_sgd = r->has[CAP_gradient_steps] && !has_model_optimizer;
+    /* Replies are extrapolated from the last step, which only momentum makes predictable. */
+    const bool is_predictable = is_replaceable || r->has[CAP_sign_updates] ||
+                                recipe_number(r, "rule.beta1") > 0;
     const bool is_auto = s->resolved->recipe == RECIPE_AUTO;
 
-    if (is_auto) s->why_fixed = why_fixed(r, has_rules, rate_is_for_sgd);
+    if (is_auto) s->why_fixed = why_fixed(r, is_replaceable, is_sgd, rate_is_for_sgd);
     const bool derives =
         is_auto ? !s->why_fixed : s->resolved->recipe == RECIPE_DERIVED;
     const char *robust = majority_optimizer(r);
@@ -122,12 +128,11 @@ static void choose_for_optimizer(recipe *r, bool rate_is_for_sgd)
                       "a robust aggregate needs the workers' momentum");
     else if (derives && is_replaceable)
         recipe_choose(r, "rule", adamw, "its learning rate can be derived");
-    else if (is_replaceable && is_standard &&
-             tally_implied_default(model->member, "rule").at)
+    else if (has_model_optimizer)
         recipe_choose(r, "rule", NULL, "the model needs it under any strategy");
     if (derives || plan_has_table_recipe(r))
         recipe_choose(r, "schedule", "cosine", "the last steps are small");
-    if (is_standard && (is_named ? has_rules && s->mode == PLAN_DERIVED : derives))
+    if (is_standard && is_predictable && (is_named ? s->mode == PLAN_DERIVED : derives))
         server_choose_consistency(r);
     if (plan_is_new_option(s, "trainer") && r->has[CAP_server_ranks] &&
         r->has[CAP_owned_samples] && !recipe_uses(r, "trainer.servers")) {
@@ -165,17 +170,6 @@ static bool has_trainer_defaults(const settings *s)
     return !norm || !(strtod(norm, NULL) > 0);
 }
 
-/* Why pdADMM keeps the trainer's defaults; NULL if it has its recipe. */
-static const char *why_admm_is_fixed(const recipe *r)
-{
-    const settings *s = r->settings;
-
-    if (has_trainer_defaults(s))
-        return "--trainer is given instead of --strategy pdadmm";
-    if (s->resolved->recipe == RECIPE_DERIVED) return NULL;
-    return admm_is_hand_tuned(r) ? "the keys of --trainer are meant for them" : NULL;
-}
-
 /* A resolved spec names its method and its variant, and stays as it is. */
 static bool has_open_admm_keys(const recipe *r)
 {
@@ -186,15 +180,15 @@ static bool has_open_admm_keys(const recipe *r)
 
 bool plan_has_admm_recipe(const recipe *r)
 {
-    return has_open_admm_keys(r) && !why_admm_is_fixed(r);
+    return has_open_admm_keys(r) && !has_trainer_defaults(r->settings);
 }
 
 static void choose_for_admm(recipe *r)
 {
-    const char *reason = why_admm_is_fixed(r);
-
-    if (!reason) admm_choose_keys(r);
-    if (r->settings->resolved->recipe == RECIPE_AUTO) r->settings->why_fixed = reason;
+    if (plan_has_admm_recipe(r))
+        admm_choose_keys(r);
+    else if (r->settings->resolved->recipe == RECIPE_AUTO)
+        r->settings->why_fixed = "--trainer is given instead of --strategy pdadmm";
 }
 
 /* ---- all components ---- */

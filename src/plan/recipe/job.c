@@ -56,8 +56,8 @@ bool plan_limits_rate(const recipe *r)
 {
     const tally_choice *rate = plan_choice(r, "rate");
 
-    return trains_model_on_data(r) && r->has[CAP_momentum_sgd] && !rate->given &&
-           !rate->changed;
+    return r->settings->mode == PLAN_FIXED && trains_model_on_data(r) &&
+           r->has[CAP_momentum_sgd] && !rate->given && !rate->changed;
 }
 
 bool plan_has_table_recipe(const recipe *r)
@@ -140,6 +140,47 @@ recipe recipe_of(settings *s, const plan_facts *facts)
     r.weights = facts->model.weights;
     r.learns_attention = facts->model.is_transformer && !r.has[CAP_pretrained_weights];
     return r;
+}
+
+/* ---- the optimizer and the model ---- */
+
+double plan_declared_rate(const tally_about *optimizer)
+{
+    const char *rate = tally_implied_default(optimizer, "rate").at;
+
+    return strtod(rate ? rate : tally_settings_option("rate")->initial, NULL);
+}
+
+bool plan_votes(const recipe *r)
+{
+    return r->has[CAP_signs_only] && !recipe_uses(r, "mix");
+}
+
+/* A vote gives SGD a gradient of signs. */
+bool plan_follows_adam(const recipe *r)
+{
+    const bool gets_signs =
+        plan_votes(r) || (r->has[CAP_sign_aggregate] && !recipe_uses(r, "mix"));
+
+    return r->has[CAP_adam_steps] || r->has[CAP_sign_steps] ||
+           (r->has[CAP_gradient_steps] && gets_signs);
+}
+
+bool plan_is_linear(const recipe *r)
+{
+    return r->has[CAP_linear_model] ||
+           (r->settings->mode != PLAN_FIXED && r->facts->model.matrices < 2);
+}
+
+/* The fixed recipe counts each one-hot feature. */
+double plan_count_inputs(const recipe *r)
+{
+    return r->settings->mode != PLAN_FIXED ? r->facts->columns : r->facts->features;
+}
+
+bool plan_has_table_rules(const recipe *r)
+{
+    return r->kind == RECIPE_TABLE || (r->has[CAP_tabular] && plan_is_linear(r));
 }
 
 /* ---- the batch size of one rank ---- */

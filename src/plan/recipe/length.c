@@ -74,7 +74,7 @@ void plan_choose_length(recipe *r)
 
     if (held_out < 0) return;
     const double expected = (double)r->settings->resolved->epochs;
-    const double epoch = ceil((rows - held_out) / (r->batch * r->workers));
+    const double epoch = ceil((rows - held_out) / r->global_batch);
     const double min = ceil(MIN_RUN_STEPS / epoch);
     const bool is_sparse = sparse_applies(r);
     const double first =

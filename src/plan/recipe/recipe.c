@@ -95,6 +95,7 @@ bool recipe_is_open(const recipe *r, const char *name)
     const char *complete = r->settings->complete_specs;
 
     if (!strchr(name, '.')) return !is_named;
+    if (r->overrides_keys) return find_key(c, name);
     if (is_named && complete && tally_config_field_is_of(name, complete)) return false;
     return find_key(c, name) && !recipe_given(r, name).at &&
            !(is_named && r->facts && !plan_is_new_option(r->settings, c->option->name));
@@ -174,7 +175,8 @@ void recipe_scale_rate(recipe *r, double factor, const char *cause)
 
 void recipe_set_momentum(recipe *r, double momentum, const char *reason)
 {
-    recipe_set(r, "rule.beta", momentum, "%s", reason);
+    if (r->has[CAP_sign_updates] || r->has[CAP_orthogonal_updates])
+        recipe_set(r, "rule.beta", momentum, "%s", reason);
     recipe_set(r, "rule.beta1", momentum, "%s", reason);
 }
 

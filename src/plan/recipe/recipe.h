@@ -29,10 +29,10 @@ typedef struct recipe {
     bool has[CAPABILITY_COUNT]; /* what the selected components provide */
     recipe_kind kind;
     double workers, hosts, weights;
-    bool learns_attention;   /* the model is a transformer with random weights */
-    bool keeps_batch;        /* of all-reduce, to compare with it */
-    bool keeps_steps;        /* the given learning rate is too low for a large batch */
-    double steps, batch;     /* of the run, and of one worker */
+    bool learns_attention; /* the model is a transformer with random weights */
+    bool keeps_batch;      /* of all-reduce, to compare with it */
+    bool overrides_keys;   /* given ones too, to see what the rules derive */
+    double steps, global_batch;
     double rate;             /* as derived so far, even if another is given */
     double synchronous_rate; /* the derived rate, before the method corrects it */
     char rate_reason[RECIPE_REASON_MAX];
@@ -70,6 +70,22 @@ bool plan_fits_server(const settings *s);
 
 /* The steps of a round in the strategy whose local steps the run takes; 0 if there is none. */
 double plan_preset_round(const recipe *r);
+
+/* The learning rate that an optimizer has under the fixed defaults, unless the job implies another. */
+double plan_declared_rate(const tally_about *optimizer);
+
+/* Whether the rules for AdamW's learning rate and keys apply, if need be with a factor. */
+bool plan_follows_adam(const recipe *r);
+
+/* Whether the ranks vote on the signs of each step. */
+bool plan_votes(const recipe *r);
+
+/* Whether the model has no hidden layer, however it is spelled. */
+bool plan_is_linear(const recipe *r);
+
+/* Whether the rate and the weight decay are those of a table, and its number of inputs. */
+bool plan_has_table_rules(const recipe *r);
+double plan_count_inputs(const recipe *r);
 
 bool plan_is_tabular(const recipe *r);
 bool plan_predicts_tokens(const recipe *r);
@@ -120,7 +136,7 @@ void recipe_set_rate(recipe *r, double rate, const char *reason, ...)
     TALLY_PRINTF(3, 4);
 void recipe_scale_rate(recipe *r, double factor, const char *cause);
 
-/* Sets the momentum of Adam or Signum, or both of Muon's. */
+/* Sets the momentum of an optimizer whose steps it does not lengthen. */
 void recipe_set_momentum(recipe *r, double momentum, const char *reason);
 
 /* For a new transformer; no effect unless the optimizer has a learning rate for embeddings.  The second
@@ -161,10 +177,11 @@ bool plan_may_divide_batch(const settings *s);
 /* batch.c: chooses batch size, accumulation and epochs, and sets the steps and the batch of r-> */
 tally_status plan_choose_batch(recipe *r);
 
-/* scaling.c: whether rate.c has rules for the optimizer. */
-bool plan_derives_rate(const recipe *r);
+/* optimizer.c: chooses the moments, the weight decay, clipping and the warm-up. */
+void plan_choose_optimizer_keys(recipe *r);
+void plan_choose_warmup(recipe *r);
 
-/* rate.c: sets r->rate, the warm-up, and keys of the optimizer. */
+/* rate.c: chooses the learning rate, after those keys. */
 void plan_choose_rate(recipe *r);
 
 /* length.c: chooses cycles and a validation set for a table. */
@@ -232,9 +249,6 @@ void rounds_adapt(recipe *r, double preset);
 
 /* ---- corrections/admm.c: for pdADMM ---- */
 
-/* Whether a given key was chosen for the trainer's own defaults of the others.  It was not
- * if it is within a factor of 2 of the recipe's value, or only selects a fixed grid. */
-bool admm_is_hand_tuned(const recipe *r);
 void admm_choose_keys(recipe *r);
 void admm_choose_grid(recipe *r); /* after the other keys */
 

@@ -36,6 +36,8 @@ static const double CRITICAL_STEPS = 7;
 static const double MIN_EPOCH_STEPS = 10;
 /* Beyond this multiple of the critical batch size, more ranks gain little, and the run warns. */
 static const double MAX_USEFUL_GROWTH = 1.5;
+/* A large batch raises the rate of a table or of SGD by at most this factor, which keeps it stable. */
+static const double MAX_BATCH_FACTOR = 3;
 /* The update and the exchange are negligible beside so many multiplications with each weight. */
 static const double AMPLE_USES = 8192;
 /* More samples or activations on a rank only take memory. */
@@ -55,14 +57,12 @@ static const double HOLD_SHARE = 0.6;
 /* Derived values have two digits, so a larger beta would be rounded to 1. */
 static const double MAX_BETA = 0.99;
 
-/* ---- any model: a given --lr; released commands depend on these ---- */
+/* ---- any model: a given --lr ---- */
 
 /* A lower rate is not meant for SGD. */
 static const double MIN_SGD_RATE = 0.01;
-/* A rate that is so many times below the derived one needs the steps of a small batch. */
-static const double LOW_RATE_RATIO = 1.5;
-/* So many times below the derived rate, a run says so, and a transformer gains nothing from a decay. */
-static const double VERY_LOW_RATE_RATIO = 3;
+/* So many times below the derived rate, a run says so. */
+static const double LOW_RATE_RATIO = 3;
 
 /* ---- a network from random weights ---- */
 
@@ -76,6 +76,8 @@ static const double HELD_CONVOLUTION_RATE = 7;
 static const double MAX_NETWORK_RATE = 0.02;
 /* Beyond so many steps, the formula would fall below the rates of published recipes. */
 static const double MAX_RATE_STEPS = 50000;
+/* With a warm-up and a decay, an optimizer tolerates this multiple of its constant rate. */
+static const double PEAK_RATE_FACTOR = 3;
 /* The full rate would erase what the weights of --init-from have learned. */
 static const double TRAINED_RATE_SHARE = 0.2;
 /* Momentum SGD diverges with more features per sample of a batch; its rate falls to a share.  Fixed. */
@@ -85,8 +87,9 @@ static const double SGD_FEATURES_PER_SAMPLE = 4, SGD_MIN_RATE_SHARE = 0.1;
 
 /* Attention layers need more steps than CRITICAL_STEPS and MIN_RUN_STEPS to learn what to attend to. */
 static const double TRANSFORMER_CRITICAL_STEPS = 13, TRANSFORMER_MIN_STEPS = 400;
-/* A shorter run has too short a warm-up for the rate 1 / fan-in.  Without one, this share is stable. */
-static const double TRANSFORMER_FULL_RATE_STEPS = 800, TRANSFORMER_MIN_RATE_SHARE = 0.2;
+/* A run of under twice these steps has too short a warm-up for the rate 1 / fan-in.  Without one, this
+ * share is stable. */
+static const double TRANSFORMER_MIN_RATE_SHARE = 0.2;
 
 /* ---- long runs from random weights; from published recipes, and not measured ---- */
 
@@ -105,6 +108,8 @@ static const double IMAGENET_EPOCHS = 90, MANY_IMAGES = 1e5;
 
 /* Fine-tuning recipes commonly warm up for this share of the steps. */
 static const double TUNING_WARMUP_SHARE = 0.1;
+/* A narrow encoder or a short run of a language model tolerates this multiple of the declared rate. */
+static const double TUNING_MAX_FACTOR = 4;
 /* Trained weights are lost above a rate of TUNING_STABLE_RATE / fan-in. */
 static const double TUNING_STABLE_RATE = 0.25;
 
@@ -112,8 +117,8 @@ static const double TUNING_STABLE_RATE = 0.25;
 
 /* A new head needs so many steps, but a few examples are memorized in so many epochs.  Fixed. */
 static const double CLASSIFIER_STEPS = 150, CLASSIFIER_MAX_EPOCHS = 30;
-/* A text encoder's declared rate is for BERT's width.  A narrower one needs up to this multiple. */
-static const double ENCODER_WIDTH = 768, ENCODER_MAX_FACTOR = 4;
+/* A text encoder's declared rate is for BERT's width. */
+static const double ENCODER_WIDTH = 768;
 /* The head's rate is at most this multiple of the other layers', however many classes it has. */
 static const double MAX_HEAD_RATIO = 400;
 
@@ -123,8 +128,8 @@ static const double MAX_HEAD_RATIO = 400;
 static const double LM_CRITICAL_STEPS = 3;
 /* It ends far from converged, so its rate follows this power of the batch size, not the square root. */
 static const double LM_RATE_EXPONENT = 0.75;
-/* A short run tolerates this multiple of the rate, which makes up for this multiple of the batch. */
-static const double LM_SAFE_FACTOR = 4, LM_SHORT_GROWTH = 6;
+/* In a short run, TUNING_MAX_FACTOR makes up for this multiple of the batch size. */
+static const double LM_SHORT_GROWTH = 6;
 /* More epochs would memorize the examples, so only rounding may add to the critical batch size. */
 static const double LM_BATCH_ROUNDING = 1.125;
 
@@ -138,8 +143,6 @@ static const double TABLE_EPOCH_STEPS = 1000, TABLE_MAX_BATCH = 1024;
 static const double TABLE_RATE = 0.01, TABLE_LINEAR_RATE = 0.1;
 /* Adam moves each input weight by the rate, so it falls as TABLE_WIDE_RATE / sqrt(columns).  Fixed. */
 static const double TABLE_WIDE_RATE = 10;
-/* A large batch raises the rate by at most this factor, which keeps it stable. */
-static const double TABLE_MAX_FACTOR = 3;
 /* Like a prior's weight, the decay is TABLE_DECAY sqrt(columns) / rows, up to a limit.  Fixed. */
 static const double TABLE_DECAY = 400, TABLE_MAX_DECAY = 5;
 /* A narrower model gets less of that decay.  On one host that often raises the loss of a small table,
@@ -189,10 +192,8 @@ static const double MUON_CONVOLUTION_RATE = 1.2;
 static const double MUON_CONVOLUTION_DECAY = 0.05;
 /* A short run is unstable above this rate. */
 static const double MUON_MAX_RATE = 0.1;
-/* The tensors that AdamW updates have the rate MUON_ADAMW_RATE / sqrt(width x steps). */
+/* The tensors that AdamW updates have the rate MUON_ADAMW_RATE / sqrt(width x steps), up to half Muon's. */
 static const double MUON_ADAMW_RATE = 2.75;
-/* Narrow models have at most this rate / sqrt(steps) for them. */
-static const double MUON_ADAMW_MAX = 0.275;
 /* The update is bounded from the first step, so a short warm-up suffices; twice this share learns less. */
 static const double MUON_WARMUP_SHARE = 0.05;
 /* Muon reaches AdamW's quality in this share of the epochs; a very short or long run needs the larger. */

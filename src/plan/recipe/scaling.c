@@ -21,29 +21,23 @@ static bool takes_large_batches(const recipe *r)
     return recipe_correct_batch(r).share > 0;
 }
 
-static bool has_muon_rules(const recipe *r)
+static bool muon_saves_epochs(const recipe *r)
 {
     return !r->has[CAP_pretrained_weights] && !r->has[CAP_tabular] &&
            !r->has[CAP_linear_model] && !r->settings->resolved->start;
 }
 
-bool plan_derives_rate(const recipe *r)
-{
-    return r->has[CAP_derived_rate] ||
-           (r->has[CAP_orthogonal_updates] && has_muon_rules(r));
-}
-
 bool scaling_applies(const recipe *r)
 {
-    return r->settings->mode != PLAN_FIXED && !r->keeps_steps &&
-           takes_large_batches(r) && plan_derives_rate(r) && r->has[CAP_annealing] &&
-           r->kind != RECIPE_HEAD;
+    return r->settings->mode != PLAN_FIXED && takes_large_batches(r) &&
+           r->has[CAP_derived_rate] && r->has[CAP_annealing] && r->kind != RECIPE_HEAD;
 }
 
 bool scaling_suits_muon(const recipe *r)
 {
     return takes_large_batches(r) && !recipe_uses(r, "mix") &&
-           !r->has[CAP_coarse_messages] && !r->has[CAP_signs_only] && has_muon_rules(r);
+           !r->has[CAP_coarse_messages] && !r->has[CAP_signs_only] &&
+           muon_saves_epochs(r);
 }
 
 /* The fewest steps that do the work of so many smaller ones. */
@@ -91,7 +85,7 @@ double scaling_optimizer_factor(const recipe *r, double samples)
     const model_facts *model = &r->facts->model;
 
     if (!r->has[CAP_orthogonal_updates] || model->matrices < 2 ||
-        r->kind == RECIPE_LANGUAGE_MODEL)
+        !muon_saves_epochs(r) || r->kind == RECIPE_LANGUAGE_MODEL)
         return 1;
     const double max =
         model->is_transformer ? MUON_TRANSFORMER_MAX_SHARE : MUON_MAX_SHARE;
@@ -117,7 +111,7 @@ double scaling_sample_factor(const recipe *r, double samples, double batch)
 
 double scaling_growth(const recipe *r)
 {
-    return r->batch * r->workers / plan_base_batch(r);
+    return r->global_batch / plan_base_batch(r);
 }
 
 bool scaling_is_step_limited(const recipe *r)

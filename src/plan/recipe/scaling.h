@@ -7,7 +7,7 @@
 #include "plan/recipe/recipe.h"
 
 /* Whether these rules hold for the job.  A method whose updates have the batch of one worker needs
- * many steps instead, and so does a learning rate that cannot follow the batch size. */
+ * many steps instead. */
 bool scaling_applies(const recipe *r);
 
 /* Global batch sizes of a job in which one rank takes so many samples: the largest that needs no more

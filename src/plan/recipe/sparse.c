@@ -96,30 +96,14 @@ bool sparse_applies(const recipe *r)
     return r->settings->mode != PLAN_FIXED && r->facts->model.table_width > 0;
 }
 
+double sparse_entries(const recipe *r)
+{
+    return r->facts->entries > 0 ? fmax(r->facts->entries, 1) : r->facts->features;
+}
+
 /* The epochs of the first cycle, or of the whole run if nothing validates it.  From the second
  * epoch on, the embeddings of rare features memorize their samples (Zhang et al., arXiv:2209.06053). */
 double sparse_epochs(const recipe *r, double batch, double usual)
 {
     return recipe_clamp(ceil(NEEDED_STEPS * batch / r->facts->rows), 1, usual);
-}
-
-/* Adam moves every touched row by the learning rate, and a sample sums its rows. */
-void sparse_set_rate(recipe *r)
-{
-    const plan_facts *f = r->facts;
-    const double entries = f->entries > 0 ? fmax(f->entries, 1) : f->features;
-
-    recipe_set_rate(r, SPARSE_RATE / sqrt(entries),
-                    "%g / sqrt(%.0f nonzero features in a row)", SPARSE_RATE, entries);
-    recipe_set(r, "rule.epsilon", SPARSE_EPSILON / plan_base_batch(r),
-               "a large epsilon shortens the steps of rare features");
-    if (r->settings->mode == PLAN_DERIVED && !plan_is_given(r->settings, "rule"))
-        synchronous_adapt_to_row_votes(r);
-    if (f->model.matrices >= 2 && r->settings->mode == PLAN_DERIVED)
-        recipe_set(
-            r, "rule.decay",
-            fmin(SPARSE_DECAY * sqrt(entries) / f->rows, TABLE_MAX_DECAY) *
-                (f->classes > 1 ? 2 / f->classes : TARGET_DECAY_SHARE),
-            "weight decay %g sqrt(nonzero features) / rows for two classes, else less",
-            SPARSE_DECAY);
 }

@@ -15,8 +15,10 @@ void sparse_choose_model(recipe *r);
 /* Whether the recipe is derived, for a model with an embedding bag. */
 bool sparse_applies(const recipe *r);
 
-/* The epochs, at most the usual ones, and the learning rate of one rank. */
+/* The nonzero features of a sample. */
+double sparse_entries(const recipe *r);
+
+/* The epochs of one rank, at most the usual ones. */
 double sparse_epochs(const recipe *r, double batch, double usual);
-void sparse_set_rate(recipe *r);
 
 #endif

@@ -58,7 +58,6 @@ tally_status tally_settings_copy(settings *to, const settings *from,
 {
     to->resume = from->resume;
     to->complete_specs = from->complete_specs;
-    to->isolates_rate = from->isolates_rate;
     to->job = from->job;
     to->flags = tally_settings_keep(to, from->flags);
     to->commands = tally_settings_keep(to, from->commands);

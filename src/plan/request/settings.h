@@ -66,6 +66,7 @@ typedef struct resume_state {
     bool is_outdated;      /* and a later one has changed one of its flags */
     bool is_auto_resumed;  /* it has --auto-resume instead of --resume */
     uint64_t command_hash; /* that names a return to an earlier checkpoint */
+    uint64_t workers;      /* of the stored run; 0 if its flags are unknown */
 } resume_state;
 
 /* The values of --recipe. */
@@ -104,7 +105,6 @@ typedef struct settings {
     const char *dropped[TALLY_CHOICES_MOST];
     resume_state resume;
     const char *complete_specs; /* options whose given spec gets no derived keys */
-    bool isolates_rate;         /* a given learning rate changes no other option */
     const char *flags;    /* that its run stores, as JSON; NULL until it is prepared */
     const char *commands; /* the hashes of those commands; or NULL */
     plan_mode mode;

@@ -7,12 +7,12 @@
 #include "base/text.h"
 #include "data/json.h"
 #include "parallel/buckets/owner_exchange.h"
+#include "plan/recipe/recipe.h"
 #include "plan/request/names.h"
 #include "plan/resume/changes.h"
 
 #include <math.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 static const char *stored_in(const json_t *description, const char *part,
@@ -119,18 +119,12 @@ static bool stored_provides(const method_switch *w, const char *option,
            tally_provides(old_member(w, option), NULL, capability);
 }
 
-static double default_rate(const tally_about *optimizer)
-{
-    const char *rate = tally_implied_default(optimizer, "rate").at;
-
-    return strtod(rate ? rate : tally_settings_option("rate")->initial, NULL);
-}
-
 /* Whether the learning rates of the two optimizers have different orders of magnitude. */
 static bool needs_other_rate(const method_switch *w)
 {
-    return changes(w, "rule") && fabs(log10(default_rate(old_member(w, "rule")) /
-                                            default_rate(new_member(w, "rule")))) > 0.9;
+    return changes(w, "rule") &&
+           fabs(log10(plan_declared_rate(old_member(w, "rule")) /
+                      plan_declared_rate(new_member(w, "rule")))) > 0.9;
 }
 
 static bool changes_default_optimizer(const method_switch *w, const char *option)

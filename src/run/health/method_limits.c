@@ -105,16 +105,6 @@ static void check_local_steps(const tally_run *run)
              "use at most 16 ranks, or --strategy powersgd");
 }
 
-static void check_recipe(const tally_run *run)
-{
-    const settings *s = run->config;
-
-    if (s->why_fixed && !plan_is_given(s, "rate") && !plan_is_given(s, "rule") &&
-        (has(run, "mix") || has(run, "codec") || has(run, "server_ranks")))
-        warn(run, "no learning rate is derived for this method",
-             "give --lr, which tally tune can find");
-}
-
 /* A new language model starts slowly on a server, and catches up later.  With 16 workers and one learning
  * rate for all layers, the loss of a small GPT was 9 % above one host's after 460 steps, and 0.5 % after
  * 1,080.  A higher rate for the embeddings closes that gap, and so does Muon. */
@@ -361,7 +351,6 @@ void run_warn_of_method_limits(const tally_run *run)
     if (run->comm->size < 2) return;
     check_compressor(run);
     check_local_steps(run);
-    check_recipe(run);
     check_language_model(run);
     check_layerwise(run);
     if (tally_sampler_is_partitioned(&run->sampler) && run->workers > 1)

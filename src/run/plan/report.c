@@ -7,7 +7,6 @@
 #include "comm/two_level.h"
 #include "data/json.h"
 #include "plan/corrections/admm_layout.h"
-#include "plan/recipe/scaling.h"
 #include "plan/request/settings.h"
 #include "run/internals.h"
 #include "run/setup/batch_norm.h"
@@ -29,47 +28,36 @@ static void warn_of_dropout(const tally_run *run)
 
 /* The suggested transformer has GPT-2's proportions, and at most its size: k layers and k heads of 64
  * dimensions have 12 k (64 k)^2 weights. */
-static void warn_of_small_model(const tally_run *run, const recipe *r)
+static void warn_of_small_model(const tally_run *run)
 {
     enum { HEAD_WIDTH = 64, MIN_LAYERS = 4, MAX_LAYERS = 12 };
 
-    const double weights = r->facts->model.weights;
+    const plan_facts *f = &run_internals_of(run)->facts;
+    const recipe r = recipe_of(run->config, NULL);
+    const double weights = f->model.weights;
     /* Overlapping samples have a stride. */
-    const double stride = recipe_number(r, "data.stride");
-    const double tokens = r->facts->rows * (stride > 0 ? stride : r->facts->tokens);
+    const double stride = recipe_number(&r, "data.stride");
+    const double tokens = f->rows * (stride > 0 ? stride : f->tokens);
     const double layers = recipe_clamp(
         rint(cbrt(tokens / TOKENS_PER_WEIGHT / (12 * HEAD_WIDTH * HEAD_WIDTH))),
         MIN_LAYERS, MAX_LAYERS);
 
-    if (plan_choice(r, "model")->given || !plan_choice(r, "model")->implied_by) return;
-    if (r->facts->model.is_transformer && tokens > 3 * TOKENS_PER_WEIGHT * weights)
+    if (!(weights > 0) || plan_choice(&r, "model")->given ||
+        !plan_choice(&r, "model")->implied_by)
+        return;
+    if (f->model.is_transformer && tokens > 3 * TOKENS_PER_WEIGHT * weights)
         run_warn(
             run,
             "the default model, with %.0f weights, is far too small for %.0f tokens; use "
             "--model transformer:layers=%.0f,heads=%.0f,width=%.0f,block=%d",
             weights, tokens, layers, layers, layers * HEAD_WIDTH,
             2 * layers < MAX_LAYERS ? 256 : 1024);
-    else if (r->facts->model.has_convolutions && r->facts->rows > weights)
+    else if (f->model.has_convolutions && f->rows > weights)
         run_warn(
             run,
             "the default model, with %.0f weights, is far too small for %.0f images; use "
             "--model microsoft/resnet-50, which also reads them at 224 x 224",
-            weights, r->facts->rows);
-}
-
-static void warn_of_size(const tally_run *run)
-{
-    const recipe r = recipe_of(run->config, &run_internals_of(run)->facts);
-    const double samples =
-        (double)run->steps * (double)run->sampler.batch * run->workers;
-
-    if (!(r.facts->model.weights > 0)) return;
-    warn_of_small_model(run, &r);
-    if (r.settings->why_fixed && !run->options->warmup &&
-        scaling_long_run_weight(&r, samples) > 0)
-        run_warn(
-            run,
-            "this long run has the fixed defaults, without a warm-up or a budget for its epochs; add --recipe derived");
+            weights, f->rows);
 }
 
 static void warn_of_kept_seed(const tally_run *run)
@@ -112,15 +100,6 @@ static bool could_quantize(const tally_run *run)
            admm_find_alternatives(&job).can_quantize;
 }
 
-/* Whether keys such as a penalty replaced a recipe that would have quantized. */
-static bool has_lost_quantization(const tally_run *run)
-{
-    const settings *s = run->config;
-
-    return is_pdadmm(run) && s->why_fixed && plan_is_given(s, "strategy") &&
-           admm_job_of(run).hosts > 1 && could_quantize(run);
-}
-
 void plan_warn(const tally_run *run)
 {
     const settings *s = run->config;
@@ -148,12 +127,7 @@ void plan_warn(const tally_run *run)
     if (run->resume) warn_of_kept_seed(run);
     if (run->resume || run->like) return;
     warn_of_dropout(run);
-    warn_of_size(run);
-    if (has_lost_quantization(run))
-        run_warn(
-            run,
-            "the given --trainer options turn off pdADMM's recipe and its quantization, so the layers send floats between hosts; add --recipe derived, or --trainer.quantize change --trainer.bits %d",
-            ADMM_DEFAULT_BITS);
+    warn_of_small_model(run);
     if (run->options->recipe == RECIPE_DERIVED &&
         !tally_selection_has(&s->selection, "parallel_admm") && s->mode == PLAN_FIXED)
         run_warn(
@@ -175,7 +149,7 @@ static void print_admm_alternatives(FILE *to, const tally_run *run)
     const admm_layout_job job = admm_job_of(run);
     const admm_alternatives other = admm_find_alternatives(&job);
 
-    if (could_quantize(run) && !has_lost_quantization(run))
+    if (could_quantize(run))
         fprintf(
             to,
             "to quantize the messages between layers, add --trainer.quantize change --trainer.bits %d\n",

@@ -105,7 +105,7 @@ void cli_data_defaults_print(FILE *to)
     fputs(
         "  * Derived from the data, the model, the strategy and the ranks.  A value that\n"
         "    you give replaces only itself, but fixed defaults apply with both --optimizer\n"
-        "    and --lr, with an --lr high enough for SGD, and with an optimizer or method\n"
-        "    that the recipe has no rules for.  --dry-run shows the values of a command.\n",
+        "    and --lr, with an --lr high enough for SGD, and with a second-order optimizer\n"
+        "    or a method without rules.  --dry-run shows the values of a command.\n",
         to);
 }

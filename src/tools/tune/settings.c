@@ -27,7 +27,7 @@ tally_status tune_settings_take(settings *s, const tune_plan *plan, const double
         tally_range_print(&plan->ranges[d], at[d], text);
         TALLY_TRY(tally_settings_set(s, plan->ranges[d].name, text));
     }
-    if (plan->recipe && !s->isolates_rate && request_gives_optimizer_or_rate(s))
+    if (plan->recipe && request_gives_optimizer_or_rate(s))
         TALLY_TRY(tally_settings_set(s, "recipe", plan->recipe));
     if (!validate) return TALLY_OK;
     snprintf(text, sizeof text, "%llu", (unsigned long long)validate);

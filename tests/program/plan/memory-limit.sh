@@ -227,8 +227,8 @@ expect 3 "cannot read --init-from" on_login_node train "${gpt2[@]}" --dry-run --
 expect 2 "needs images" on_login_node train "${gpt2[@]}" --dry-run --augment flip
 expect 2 "one class label" on_login_node train "${gpt2[@]}" --dry-run --class-weights balanced
 expect 2 "no such layer" on_login_node train "${gpt2[@]}" --dry-run --optimizer muon:output=missing
-expect 0 "no learning rate is derived" on_login_node train "${gpt2[@]}" --dry-run --comm sim:ranks=2 \
-    --compression topk --lr-scaling linear
+expect 0 "worse model" on_login_node train "${gpt2[@]}" --dry-run --comm sim:ranks=2 \
+    --compression sign --exchange.memory none
 
 # A resumed run gets the time of its remaining steps, whether its model is built or not.
 seconds_left() {

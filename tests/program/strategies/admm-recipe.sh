@@ -67,7 +67,7 @@ other_keys() {
 for keys in quantize={none,change,p,q,pq} quantize=pq,bits=4 bits=8; do
     equal "other keys with $keys" "$(other_keys)" "$(other_keys --trainer "admm:$keys")"
 done
-[[ $(other_keys --trainer admm:quantize=pq,rho=1) == *precondition=false* ]] || fail "a tuned rho has the recipe"
+[[ $(other_keys --trainer admm:quantize=pq,rho=1) == *precondition=true* ]] || fail "a given rho ends the recipe"
 
 images=(--strategy pdadmm --data mnist1k --model mlp:hidden=128x128x128)
 near "the loss on a grid of 8 bits" 0.05 "$(on 1 "${images[@]}" --trainer.quantize pq | field test_loss)" \
@@ -77,7 +77,7 @@ expect 0 "grid of 4 levels from 0 to 1 is coarse" on 1 "${small[@]}" --trainer a
 
 # ---- the fixed defaults, and errors ----
 
-for flag in --recipe=fixed --trainer.{nu=0.1,iterations=5x5,variant=released} --strategy=dladmm; do
+for flag in --recipe=fixed --trainer.variant=released --strategy=dladmm; do
     on 1 "${small[@]}" "$flag" --dry-run 2>&1 | grep -q precondition=false || fail "$flag has the derived recipe"
 done
 expect 2 "bits=8, 4 or 2, not 3" on 1 "${small[@]}" --trainer admm:quantize=change,bits=3

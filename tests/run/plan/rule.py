@@ -1,5 +1,6 @@
 """A given value replaces only itself: the exceptions, what a run says, and the commands that share its plan."""
 
+import itertools
 import json
 import math
 import os
@@ -43,12 +44,23 @@ class Rule(unittest.TestCase):
     def test_a_low_rate_is_named(self):
         self.assertIn("far below the derived rate 0.02", dry_run(f"{MLP} --lr 1e-3").stderr)
 
-    def test_a_transformer_keeps_all_of_a_low_rate(self):
-        job = "--data book.txt --model transformer:layers=1,heads=1,width=8,block=8"
-        self.assertEqual(plan(f"{job} --lr 1e-3"), dict(plan(job), rate="0.001", schedule="constant", warmup="0"))
-        self.assertEqual(plan(f"{job} --lr 1e-3 --schedule constant"), plan(f"{job} --lr 1e-3"))
-        self.assertEqual(plan(f"{job} --lr 1e-3 --schedule cosine"), dict(plan(job), rate="0.001"))
-        self.assertEqual(plan(f"{job} --lr 9e-3"), dict(plan(job), rate="0.009"))
+    def test_a_flag_changes_only_itself_under_each_strategy(self):
+        gpt = "--data book.txt --model transformer:layers=1,heads=1,width=8,block=8"
+        for job, method in zip(itertools.cycle([MLP, gpt, TABLE]), (
+                "--strategy allreduce", "--strategy allreduce", "--strategy powersgd", "--strategy vote", "--strategy diloco",
+                "--trainer server", "--strategy sparseloco", "--trainer server", "--strategy vote")):
+            job += f" {method} --comm sim:ranks=8"
+            derived = plan(job)
+            keeps_optimizer = "vote" in method or job.startswith((gpt, TABLE)) and "server" not in method
+            for rate in ("1e-05", "0.5") if keeps_optimizer else ("1e-05",):
+                self.assertEqual(plan(f"{job} --lr {rate}"), dict(derived, rate=rate), job)
+            self.assertEqual(dict(plan(f"{job} --clip 2"), clip=""), dict(derived, clip=""), job)
+
+    def test_a_key_of_pdadmm_changes_only_itself(self):
+        job = f"{MLP}x16 --strategy pdadmm --comm sim:ranks=3"
+        derived = set(plan(job)["trainer"].split(","))
+        for key in "nu=0.1", "rho=1", "mu=1", "first=2", "deviation=0.2", "grow=2":
+            self.assertEqual(set(plan(f"{job} --trainer.{key}")["trainer"].split(",")) - derived, {key})
 
     def test_a_long_run_has_the_published_optimizer_under_each_strategy(self):
         job = "--data book.txt --model transformer:layers=2,heads=1,width=8,block=64 --steps 100000 --comm sim:ranks=4"
@@ -74,19 +86,18 @@ class Rule(unittest.TestCase):
             sparse.truncate(2 * 60_000_000)
         done = dry_run(job)
         self.assertEqual(options_of(done)["epochs"], "3")
-        self.assertRegex(dry_run(f"{job} --optimizer adamw --lr 3e-4").stderr, "warning: .*long run.*--recipe derived")
         larger = dry_run(f"{job} {re.search('far too small .* use (--model .*)', done.stderr)[1]}")
         self.assertEqual(larger.returncode, 0)
         for other in larger, dry_run("--data book.txt"), dry_run("--data photos"):
             self.assertNotIn("far too small", other.stderr)
 
     def test_exceptions_say_so(self):
-        for flags in "--optimizer adamw --lr 0.02", "--lr 0.041", "--optimizer lion", "--optimizer.beta 0.8", "--mix federated", \
-                "--strategy pdadmm --trainer.nu 0.1":
+        for flags in "--optimizer adamw --lr 0.02", "--lr 0.041", "--optimizer lbfgs", "--optimizer.beta 0.8 --lr 0.001", \
+                "--mix federated", "--trainer admm":
             done = dry_run(f"{MLP} {flags}")
             self.assertEqual(done.stderr.count("--recipe derived"), 1, flags)
             self.assertEqual(dict(options_of(done), recipe="manual"), plan(f"{MLP} {flags} --recipe manual"))
-            self.assertEqual(options_of(done)["schedule"], "constant")
+            self.assertEqual(options_of(done).get("schedule"), None if "admm" in flags else "constant")
         self.assertRegex(tally(f"train {MLP} --lr 0.1 --weight-decay 0.002 --steps 2")["said"],
                          r"(?s)weight decay 0.002 \(L2\)\n.*meant for SGD; --recipe derived")
 

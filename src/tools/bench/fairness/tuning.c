@@ -70,14 +70,13 @@ static tally_status vary_default(tune_plan *plan, const tally_run *run)
     return tune_settings_vary(plan, range);
 }
 
-/* A given value would otherwise turn off pdADMM's recipe, and the optimizer that auto has chosen. */
+/* A given value would otherwise turn off the recipe, and the optimizer that auto has chosen. */
 static tally_status keep_choices(settings *request, const tally_run *run)
 {
     const settings *s = run->config;
 
-    if (tally_selection_has(&s->selection, "parallel_admm") &&
-        run->options->recipe == RECIPE_AUTO && !s->why_fixed)
-        return tally_settings_set(request, "recipe", "derived");
+    if (s->mode != PLAN_FIXED)
+        TALLY_TRY(tally_settings_set(request, "recipe", "derived"));
     if (!auto_is_requested(request) || tally_settings_given(request, "rule") ||
         !run->rule.ops)
         return TALLY_OK;
