@@ -8,6 +8,7 @@
 #include "plan/method/validation.h"
 #include "plan/recipe/sparse.h"
 #include "plan/request/names.h"
+#include "plan/resume/workers.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -45,6 +46,7 @@ static tally_status choose_numbers(recipe *r)
     TALLY_TRY(plan_choose_batch(r));
     if (!(r->facts->rows > 0)) {
         objective_choose_numbers(r);
+        TALLY_TRY(resume_follow_workers(r));
         plan_choose_exchange(r);
         return r->status;
     }
@@ -54,6 +56,7 @@ static tally_status choose_numbers(recipe *r)
     adapt_admm(r);
     if (r->settings->mode != PLAN_FIXED && has_preset_rounds(r))
         rounds_adapt(r, plan_preset_round(r));
+    TALLY_TRY(resume_follow_workers(r));
     plan_choose_exchange(r);
     plan_choose_batch_norm(r);
     plan_choose_length(r);

@@ -277,6 +277,10 @@ static tally_status load_options(settings *s, const char *folder,
                                  const json_t *description, const json_t *earlier,
                                  json_t *changed)
 {
+    resumed_batch batch = {0};
+
+    if (stored_flags(description)) tally_micro_batches_read(&batch, description);
+    s->resume.workers = batch.workers;
     remove_repeated(s, changed);
     TALLY_TRY(plugins_explain(tally_settings_read(s, folder, description, is_restored),
                               description));
