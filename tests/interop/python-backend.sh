@@ -75,7 +75,7 @@ says "instead of torchrun"
 
 "$python" -m tally.torch --exchange vote --compression topk "$programs/failures.py" alone >"$work/out" 2>&1
 expect_failure 2
-says "needs --exchange gather"
+says "use --exchange gather, or remove --compression"
 
 MPIEXEC=true "$TALLY" launch -n 2 python3 "$programs/gpu_program.py" >"$work/out" 2>&1
 says "each process may train alone"

@@ -80,7 +80,7 @@ class PeerExchange:
             if replica not in self._places and replica not in wide:
                 new.setdefault(self._codecs.get(self._staged[replica][1].dtype), []).append(replica)
         for codec, members in new.items():
-            self._open(members, {"codec": codec} if codec else {})
+            self._open(members, {"compression": codec} if codec else {})
         for segment in dict.fromkeys(self._places[replica][0] for replica in mine if replica not in wide):
             if states := [loaded.pop(index) for loaded, index in self._find_loaded(segment)]:
                 segment.feedback.load_state_dict(states[0])
