@@ -69,6 +69,7 @@ double auto_evaluation_seconds(const workload *w, const tally_network *net,
 double auto_relative_time(const auto_conditions *c, const auto_plan *plan)
 {
     const int ranks = auto_network_on(c, plan->hosts).ranks;
+    const int servers = plan->servers > 0 ? plan->servers : 0;
     double slowest = 0, speed = 0;
 
     if (plan->balances) return c->speeds.balanced;
@@ -76,12 +77,12 @@ double auto_relative_time(const auto_conditions *c, const auto_plan *plan)
         !auto_has_servers(plan->method))
         return c->speeds.given;
     if (!c->times || !c->comm) return 1;
-    for (int r = 0; r < c->comm->size; r++) {
+    for (int r = servers; r < c->comm->size; r++) {
         if (!subset_contains(c->comm, ranks, r)) continue;
         slowest = fmax(slowest, c->times[r]);
         speed += 1 / c->times[r];
     }
-    return auto_has_servers(plan->method) ? ranks / speed : slowest;
+    return auto_has_servers(plan->method) ? (ranks - servers) / speed : slowest;
 }
 
 /* The expected maximum grows with about the logarithm of the ranks, and a round averages over its steps. */
@@ -200,6 +201,21 @@ cost_job auto_cost_job(const auto_conditions *c, const tally_config *o, size_t m
     return job;
 }
 
+/* The timings are those of the slowest rank, which may be idle.  A push waits for the slowest server. */
+static void scale_server_job(const auto_conditions *c, const auto_plan *plan,
+                             double worker_time, cost_job *job)
+{
+    double server_time =
+        plan->servers == CANDIDATE_ALL_SERVE ? worker_time : c->times[0];
+
+    for (int r = 1; r < plan->servers; r++)
+        server_time = fmax(server_time, c->times[r]);
+    job->first_rank_speed = worker_time / c->times[0];
+    job->work *= worker_time;
+    job->serve *= server_time;
+    job->pass *= server_time;
+}
+
 void auto_predict(const auto_conditions *c, const tally_config *o, auto_plan *plan)
 {
     const auto_method *method = &auto_methods[plan->method];
@@ -228,7 +244,7 @@ void auto_predict(const auto_conditions *c, const tally_config *o, auto_plan *pl
     job.compute = workload_step(&w, filled * plan->micro_batch,
                                 plan->global_batch / workers / plan->micro_batch);
     job.update *= time;
-    if (has_servers && c->times && c->comm) job.first_rank_speed = time / c->times[0];
+    if (has_servers && c->times && c->comm) scale_server_job(c, plan, time, &job);
     plan->compute = job.compute;
     plan->step_seconds = step_seconds(job);
     plan->step_seconds += auto_orthogonalization_seconds(&w, time * c->timings.flop,

@@ -21,7 +21,7 @@
 #include <math.h>
 #include <stdio.h>
 
-static const double change_margin = 1.05; /* another batch size or method */
+static const double change_margin = 1.05; /* another batch size, method or layout */
 static const double hosts_margin = 1.1;   /* more than one host */
 static const double timing_margin = 1.1;  /* a result that depends on timings */
 
@@ -53,6 +53,7 @@ static double score(const auto_plan *p)
 {
     return p->cost * (p->batch ? change_margin : 1) *
            (p->method != AUTO_EXACT ? change_margin : 1) *
+           (p->servers ? change_margin : 1) *
            (p->servers == CANDIDATE_ALL_SERVE ? change_margin : 1) *
            (p->hosts > 1 ? hosts_margin : 1) *
            (p->balances || p->method >= AUTO_ROW_SERVER ? timing_margin : 1);
@@ -82,7 +83,8 @@ static bool loses_too_much(const auto_conditions *c, const auto_plan *p,
                            const tally_config *o)
 {
     const auto_method *m = &auto_methods[p->method];
-    const int replicas = auto_network_on(c, p->hosts).ranks;
+    const int replicas = (int)tally_count_workers(
+        o->trainer, o->consistency, (uint64_t)auto_network_on(c, p->hosts).ranks);
     const double steps = auto_count_steps(c, o, replicas);
 
     if (p->method >= AUTO_SERVER && !m->is_local) return false;
@@ -114,11 +116,8 @@ static bool keep_samples(const auto_conditions *c, tally_config *o, auto_plan *p
     const double share = c->step_samples / (double)workers;
     const bool is_open = auto_batch_is_open(c->request);
 
-    if (o->global_batch && plan->servers > 0) {
-        o->batch = o->global_batch / workers;
-        o->accumulate = 1;
-        return o->global_batch % workers == 0;
-    }
+    if (o->global_batch && plan->servers > 0)
+        return c->request->resolved->global_batch % workers == 0;
     if (!o->accumulate || (double)(o->batch * o->accumulate) >= share) return true;
     if (tally_settings_given(c->request, "accumulate")) return false;
     if (is_open && plan->servers > 0 && !c->facts->max_micro_batch)
@@ -174,33 +173,7 @@ static auto_plan with_best_rounds(const auto_conditions *c, tally_config o,
     return best;
 }
 
-/* The number of servers with which these options end soonest, or 0 if that is the one that they have.
- * Below MIN_SLICE weights, the cost of each message dominates.  If all serve, all wait for the slowest. */
-static auto_plan with_best_servers(const auto_conditions *c, tally_config o,
-                                   auto_plan plan)
-{
-    enum { MIN_SLICE = 8192 };
-
-    const int ranks = auto_network_on(c, plan.hosts).ranks;
-    const double max = (double)c->job.sizes.weights / MIN_SLICE;
-    char trainer[48] = "server:servers=all";
-    auto_plan best = plan;
-
-    o.trainer = trainer;
-    plan.servers = CANDIDATE_ALL_SERVE;
-    if (c->may_colocate && !c->speeds.differ && ranks <= max)
-        auto_keep_better(&best, with_best_rounds(c, o, plan));
-    for (plan.servers = 2; c->may_dedicate && plan.servers <= ranks / 2;
-         plan.servers += (plan.servers + 3) / 4) {
-        snprintf(trainer, sizeof trainer, "server:servers=%d,spread=1", plan.servers);
-        auto_keep_better(&best, with_best_rounds(c, o, plan));
-    }
-    return best;
-}
-
-/* sharded: NULL, or where the best of several servers goes, as far as these options tell. */
-static auto_plan plan_and_predict(const auto_conditions *c, auto_plan plan,
-                                  auto_plan *sharded)
+static auto_plan plan_and_predict(const auto_conditions *c, auto_plan plan)
 {
     SCOPED_SETTINGS planned = {0};
 
@@ -212,29 +185,44 @@ static auto_plan plan_and_predict(const auto_conditions *c, auto_plan plan,
         !(plan.servers &&
           tally_conflict_find(&planned.selection, &(tally_conflict){0}))) {
         plan.has_epoch_limit = planned.has_epoch_limit;
-        if (sharded) *sharded = with_best_servers(c, *planned.resolved, plan);
         plan = with_best_rounds(c, *planned.resolved, plan);
     }
     tally_error_clear();
     return plan;
 }
 
-/* Planning each number of servers would take too long, so only the best one is planned. */
-static auto_plan evaluate(const auto_conditions *c, auto_plan plan)
+/* Each number of servers is planned, since fewer workers get larger batches, and so push less often.
+ * Below MIN_SLICE weights, the cost of each message dominates.  If all serve, all wait for the slowest. */
+static auto_plan with_best_servers(const auto_conditions *c, auto_plan plan)
 {
-    auto_plan sharded = {0};
-    auto_plan best =
-        plan_and_predict(c, plan, plan.method >= AUTO_SERVER ? &sharded : NULL);
+    enum { MIN_SLICE = 8192, MAX_FAILURES = 2 };
 
-    if (!sharded.servers) return best;
-    plan.servers = sharded.servers;
-    auto_keep_better(&best, plan_and_predict(c, plan, NULL));
+    const int ranks = auto_network_on(c, plan.hosts).ranks;
+    auto_plan best = plan_and_predict(c, plan);
+    double lowest = (double)INFINITY;
+
+    if (plan.method < AUTO_SERVER) return best;
+    plan.servers = CANDIDATE_ALL_SERVE;
+    if (c->may_colocate && !c->speeds.differ &&
+        (size_t)ranks <= c->job.sizes.weights / MIN_SLICE)
+        auto_keep_better(&best, plan_and_predict(c, plan));
+    plan.servers = 2;
+    for (int failures = 0;
+         c->may_dedicate && plan.servers <= ranks / 2 && failures <= MAX_FAILURES;
+         plan.servers += (plan.servers + 3) / 4) {
+        const auto_plan dedicated = plan_and_predict(c, plan);
+
+        if (isfinite(dedicated.cost))
+            failures = dedicated.cost < lowest ? 0 : failures + 1;
+        lowest = fmin(lowest, dedicated.cost);
+        auto_keep_better(&best, dedicated);
+    }
     return best;
 }
 
 auto_plan auto_default_plan(const auto_conditions *c, int hosts)
 {
-    return plan_and_predict(c, (auto_plan){c->base, hosts}, NULL);
+    return plan_and_predict(c, (auto_plan){c->base, hosts});
 }
 
 double auto_one_host_seconds(const auto_conditions *c, double samples)
@@ -265,7 +253,7 @@ static void try_batches(const auto_conditions *c, auto_plan candidate, auto_plan
 
         if (factor > 1 ? batch <= last.micro_batch : batch >= last.micro_batch) return;
         candidate.batch = (uint64_t)batch;
-        const auto_plan plan = evaluate(c, candidate);
+        const auto_plan plan = with_best_servers(c, candidate);
 
         if (!(plan.cost < last.cost)) return;
         auto_keep_better(best, plan);
@@ -277,7 +265,7 @@ static void try_batches(const auto_conditions *c, auto_plan candidate, auto_plan
  * saves samples, but cannot gain if a step mostly communicates. */
 static auto_plan with_best_batch(const auto_conditions *c, auto_plan candidate)
 {
-    const auto_plan first = evaluate(c, candidate);
+    const auto_plan first = with_best_servers(c, candidate);
     auto_plan best = first;
 
     if (!(c->max_batch > 0 && first.micro_batch > 0)) return best;

@@ -395,12 +395,18 @@ tally_status server_cost(const void *chosen, const cost_job *job, step_cost *cos
     /* train_cost charges the workers for their bytes. */
     const tally_transfer served = {.bytes = colocated ? 0 : (t.push + t.reply) / 2};
 
-    t.service = service_seconds(&t, job, tcp + cost_tcp_seconds(job, served));
+    /* Every push waits for server 0, which also exchanges the buffers and announces the steps. */
+    const double buffers = cost_message_seconds(job, job->sizes.buffers > 0),
+                 notes = cost_message_seconds(job, t.gradients * (t.servers - 1) / 2 /
+                                                       t.workers);
+
+    t.service =
+        service_seconds(&t, job, tcp + buffers + notes + cost_tcp_seconds(job, served));
     cost->service = service_seconds(&t, job, 0);
     if (t.updates > 0) cost->compute = cost_gradient_seconds(job);
-    cost->work =
-        (job->work + t.servers * tcp + (colocated ? t.workers * t.service : 0)) /
-        t.gradients;
+    cost->work = (job->work + t.servers * tcp + buffers +
+                  (colocated ? t.workers * t.service : 0)) /
+                 t.gradients;
     const double compute = t.gradients * (cost->compute + cost->work);
 
     divide_compute(&t, compute, job->first_rank_speed);

@@ -82,10 +82,10 @@ train "${table[@]}" --strategy async --hosts 4
 holds 'ranks == 2'
 grep -q "stay idle.* --ranks 4 uses all" "$work/said" || fail "no flag for all hosts: $(cat "$work/said")"
 train "${table[@]}" --strategy async --hosts 4 --ranks 4
-holds 'ranks == hosts == 4 and len(workers) == 2 and "servers=2" in options["trainer"]'
-train "${table[@]}" --strategy async --hosts 4 --ranks 4 --trainer.servers 1
 holds 'ranks == hosts == len(workers) == 4'
-"$TALLY" bench train "${table[@]}" --hosts 4 --compare async --rounds 1 | grep -q "2 parameter servers and 2 workers" ||
+train "${table[@]}" --strategy async --hosts 4 --ranks 4 --trainer.servers 2
+holds 'ranks == hosts == 4 and len(workers) == 2'
+"$TALLY" bench train "${table[@]}" --hosts 4 --compare async --rounds 1 | grep -q "parameter server on 1 of 4 workers" ||
     fail "bench train has idle hosts"
 
 # A fault keeps its rank in the run, and no more hosts than that takes.
