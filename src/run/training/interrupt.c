@@ -15,7 +15,6 @@
 
 /* The FLOPs are those of run_sample_flops. */
 static const uint64_t first_poll_flops = 10000000000, max_chunk_flops = 100000000000;
-static const uint64_t max_serving_chunk_flops = 300000000; /* pushes wait for a chunk */
 static const double poll_microseconds = 2e6;
 
 /* A pipeline's objective states no cost, but the network of its stage does. */
@@ -36,10 +35,8 @@ tally_status evaluation_poll_open(evaluation_poll *p, const tally_run *run,
     if (run->learner->stage_comm)
         TALLY_TRY(tally_merge_max(run->learner->stage_comm, &flops));
     flops = tally_max(flops, 1);
-    const uint64_t max_flops =
-        run->learner->control.serving.serve ? max_serving_chunk_flops : max_chunk_flops;
     const uint64_t chunk =
-        tally_min(tally_max(max_flops / flops / batch, 1) * batch, max_chunk);
+        tally_min(tally_max(max_chunk_flops / flops / batch, 1) * batch, max_chunk);
 
     *p = (evaluation_poll){c, chunk, (first_poll_flops / flops / chunk + 1) * chunk,
                            run_internals_of(run)->is_interruptible ? min_count : 0,

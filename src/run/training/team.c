@@ -315,7 +315,7 @@ static tally_status take_outcome(evaluation_team *t)
  * own, and private files are on one host. */
 static int count_useful_helpers(const tally_run *run, double seconds)
 {
-    static const double min_saved_seconds = 1;
+    static const double min_saved_seconds = 0.05;
     const evaluation_team *t = run->learner->control.evaluation_team;
 
     if (run_internals_of(run)->data_host ||
@@ -452,14 +452,16 @@ static tally_status score_with_helpers(const scoring *s, uint64_t first, int hel
 tally_status evaluation_team_score(const scoring *s, uint64_t min_scored,
                                    tally_score *score)
 {
-    static const double min_timed_seconds = 0.25;
+    static const double min_timed_seconds = 0.25, min_timed_flops = 2e9;
     tally_run *run = s->run;
     const uint64_t count = s->samples.count, batch = tally_max(run->sampler.batch, 1);
+    const double flops = run_sample_flops(run);
     double seconds = 0;
 
     for (uint64_t done = 0, n; done < count; done += n) {
         const int helpers =
-            seconds > min_timed_seconds
+            seconds > min_timed_seconds ||
+                    (seconds > 0 && (double)done * flops > min_timed_flops)
                 ? count_useful_helpers(run,
                                        seconds * (double)(count - done) / (double)done)
                 : 0;
