@@ -452,3 +452,20 @@ Test(config, the_resolved_options_are_lines_of_a_run_file)
                 "do not fit in 20 bytes");
     tally_config_close(&run);
 }
+
+Test(config, muon_takes_all_tensors_of_an_own_objective_unless_told_otherwise)
+{
+    tally_objective objective = {0};
+    tally_run run = {0};
+
+    expect_ok(tally_run_set(&run, "optimizer", "muon"));
+    expect_ok(run_plan_resolve(&run));
+    cr_expect(strstr(run.options->rule, "tensors=hidden") != NULL);
+    run.objective = &objective;
+    expect_ok(run_plan_resolve(&run));
+    cr_expect(strstr(run.options->rule, "tensors=all") != NULL);
+    expect_ok(tally_run_set(&run, "optimizer.tensors", "hidden"));
+    expect_ok(run_plan_resolve(&run));
+    cr_expect(strstr(run.options->rule, "tensors=hidden") != NULL);
+    tally_config_close(&run);
+}
