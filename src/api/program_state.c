@@ -253,7 +253,7 @@ static void keep_later(void *left, const void *right)
 
 static void share_spec(const char *spec, char shared[SHARED_SPEC_MAX])
 {
-    if (strlen(spec) < SHARED_SPEC_MAX) memcpy(shared, spec, strlen(spec));
+    if (strlen(spec) < SHARED_SPEC_MAX) memcpy(shared, spec, strlen(spec) + 1);
 }
 
 tally_status tally_program_state_agree(tally_run *run, tally_comm *comm, uint64_t *step,
