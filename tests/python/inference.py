@@ -191,6 +191,17 @@ class Features(unittest.TestCase):
         expect_close(model.predict(x), predict("sparse", "rows.txt"))
         expect_close(model.predict(x), run_onnx(model, x))
 
+    def test_libsvm_outliers_are_compressed(self):
+        x = np.exp(4 * np.random.default_rng(1).normal(size=(400, 2))).astype(np.float32).astype(float)
+        with open("tails.txt", "w", encoding="utf-8") as file:
+            for row in x:
+                print(int(row[0] > 1), *(f"{k + 1}:{v}" for k, v in enumerate(row)), file=file)
+        model = train("tails", "libsvm:train=tails.txt", "softmax")
+        with open("tails/manifest.json", encoding="utf-8") as file:
+            self.assertIn('"asinh"', file.read())
+        expect_close(model.predict(x), predict("tails", "tails.txt"))
+        expect_close(model.predict(x), run_onnx(model, x))
+
 
 class Text(unittest.TestCase):
     @classmethod

@@ -12,6 +12,7 @@
 #include "data/tabular/features/encoding.h"
 #include "data/unicode/unicode.h"
 #include "data/unsupported.h"
+#include "kernels/vector/elementary.h"
 #include "model/model.h"
 
 #include <math.h>
@@ -137,15 +138,21 @@ static tally_status encode_row(const tally_inference *m, size_t sample, const do
     return TALLY_OK;
 }
 
+static tally_real scale_input(const tally_inference *m, size_t i, double x)
+{
+    if (!m->encoding) return (tally_real)x;
+    const double z = (x - m->encoding[i].from) / m->encoding[i].by;
+
+    return (tally_real)(m->encoding[i].asinh ? tally_math_asinh(z) : z);
+}
+
 static tally_status encode(const tally_inference *m, size_t sample, const double *x,
                            tally_real *features)
 {
     if (m->info.column_count)
         return encode_row(m, sample, x, (tally_feature_writer){.dense = features});
     for (size_t i = 0; i < m->info.input.size; i++) {
-        features[i] =
-            (tally_real)(m->encoding ? (x[i] - m->encoding[i].from) / m->encoding[i].by
-                                     : x[i]);
+        features[i] = scale_input(m, i, x[i]);
         if (!isfinite(features[i]))
             return refuse_value(m, sample, i, x[i], finite_number);
     }
@@ -243,9 +250,7 @@ static tally_status predict_entries(tally_inference *m, csr x, size_t first, siz
     TALLY_TRY(tally_sparse_batch_reserve(&rows, x.start[first + n] - x.start[first]));
     for (size_t i = first; i < first + n; i++) {
         for (size_t k = x.start[i]; k < x.start[i + 1]; k++) {
-            const tally_real value =
-                (tally_real)(x.value[k] /
-                             (m->encoding ? m->encoding[x.index[k]].by : 1));
+            const tally_real value = scale_input(m, x.index[k], x.value[k]);
 
             if (!isfinite(value))
                 return refuse_value(m, i, x.index[k], x.value[k], finite_number);

@@ -13,7 +13,7 @@ bool onnx_has_sparse_inputs(const tally_inference *m)
                              "sparse_features"))
         return false;
     for (size_t i = 0; m->encoding && i < m->source.features; i++)
-        if (fpclassify(m->encoding[i].from) != FP_ZERO ||
+        if (fpclassify(m->encoding[i].from) != FP_ZERO || m->encoding[i].asinh ||
             !isnormal((float)(1 / m->encoding[i].by)))
             return false;
     return true;
