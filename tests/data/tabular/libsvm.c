@@ -166,7 +166,7 @@ Test(libsvm, indices_from_0_are_detected_and_recorded)
 Test(libsvm, fractions_are_numbers_to_predict)
 {
     const int32_t deviation = (int32_t)(1 / TALLY_TARGET_UNIT);
-    tally_source s = opened("0.5 1:1\n2.5 1:2\n", ""), other;
+    tally_source s = opened("0.5 1:1\n2.5 1:2\n", ",scale=unit"), other;
 
     cr_assert(eq(sz, s.classes, 1));
     expect_row(&s, TALLY_TRAIN, 0, (double[]){.5}, -deviation);
@@ -178,6 +178,7 @@ Test(libsvm, fractions_are_numbers_to_predict)
     tally_source_close(&other);
     tally_source_close(&s);
     s = opened("1990 1:1\n2000 1:2\n", ",regression=true");
+    expect_row(&s, TALLY_TRAIN, 0, (double[]){-1}, -deviation);
     expect_row(&s, TALLY_TRAIN, 1, (double[]){1}, deviation);
     tally_source_close(&s);
 }
@@ -239,7 +240,7 @@ Test(libsvm, standard_scale_counts_the_zeros_and_leaves_what_is_constant)
 /* The new file is in other units, and has labels in another order. */
 Test(libsvm, another_file_is_read_by_the_schema_of_the_first)
 {
-    tally_source s = opened("-1 1:1\n1 1:3\n", ""), other;
+    tally_source s = opened("-1 1:1\n1 1:3\n", ",scale=unit"), other;
 
     expect_row(&s, TALLY_TRAIN, 1, (double[]){1}, 1);
     write_text("train", "1 1:30\n-1 1:9\n");
@@ -424,7 +425,7 @@ Test(libsvm, published_sets_have_their_published_sizes)
 
         snprintf(path, sizeof path, "libsvm/%s.gz", sets[i].name);
         const char *file = public_data_path(path);
-        snprintf(text, sizeof text, "libsvm:train=%s", file);
+        snprintf(text, sizeof text, "libsvm:train=%s,scale=sparse", file);
         expect_ok(tally_source_open(&s, text));
         cr_assert(eq(sz, s.features, sets[i].features));
         cr_assert(eq(sz, s.classes, 2));
@@ -441,7 +442,7 @@ Test(libsvm, a9a_comes_with_a_test_file)
 
     snprintf(train, sizeof train, "%s", file);
     file = public_data_path("libsvm/a9a.t.gz");
-    snprintf(text, sizeof text, "libsvm:train=%s,test=%s", train, file);
+    snprintf(text, sizeof text, "libsvm:train=%s,test=%s,scale=sparse", train, file);
     expect_ok(tally_source_open(&s, text));
     cr_assert(eq(sz, s.features, 123));
     check_split(&s, TALLY_TEST, 16281, 225731, 3846);
@@ -461,7 +462,7 @@ static tally_status answer(tally_source *s, const char *rows, const char *schema
 
 Test(libsvm, rows_to_be_answered_have_any_label_or_none)
 {
-    tally_source s = opened("1 1:2 3:8\n2 2:4\n", ""), new;
+    tally_source s = opened("1 1:2 3:8\n2 2:4\n", ",scale=unit"), new;
 
     expect_ok(answer(&new, "2:1 3:4\n7 1:1\nripe 1:2\n? qid:3 3:8\n", s.schema));
     cr_assert(eq(sz, new.train_count, 4));
