@@ -57,7 +57,8 @@ def class_weights():
 
 
 def unequal_shards():
-    for method in "", "--mix outer:every=1", "--mix gossip", "--mix federated:every=1", SERVER, f"{SERVER} --consistency bsp":
+    for method in "", "--mix outer:every=1", "--mix gossip", "--mix gossip --groups 1", "--mix federated:every=1", SERVER, \
+            f"{SERVER} --consistency bsp":
         flags, ranks = f"--shards labels:k=1 --batch-size 2 {method}", 2 + (SERVER in method)
         expect_prior(0.1, flags, ranks)
         expect_prior(0.5, flags + " --class-weights balanced", ranks)

@@ -65,6 +65,11 @@ static tally_status compute_gradient(local_loop *local)
         (double)s.count * trainer_batch_shard_weight(l->sampler, l->learner->weighting,
                                                      l->step, l->replicas->rank);
     if (!l->mix->group) return TALLY_OK;
+    const batch_weighting *weighting = l->learner->weighting;
+
+    /* Such a gradient has the weight of its shard already. */
+    if (weighting && weighting->weighs_shards && !weighting->mix_weighs_shards)
+        l->mix->mine = 1;
     TALLY_TRY(comm_timer_enter(&l->timing.comm, COMM_SEND));
     TALLY_TRY(average_in_group(&local->sum, l->learner->g, l->learner->f->layout.length,
                                &l->mix->mine));
