@@ -72,9 +72,9 @@ static const tally_option options[] = {
                  "model averaging: local SGD (outer), gossip or federated"),
     TALLY_OPTION(TEXT, tally_config, outer, "sgd", NULL,
                  "outer optimizer of --mix outer"),
-    TALLY_OPTION(COUNT, tally_config, groups, "0", "[0, 1e6]",
-                 "groups of ranks that are synchronous inside, for --mix outer; 0: "
-                 "one rank per group"),
+    TALLY_OPTION(
+        COUNT, tally_config, groups, "0", "[0, 1e6]",
+        "equal groups of ranks that are synchronous inside, for local SGD and gossip; 0: one rank per group"),
     TALLY_OPTION(COUNT, tally_config, pipeline, "1", "[1, 4096]",
                  "pipeline parallelism: stages that the model is split into; further "
                  "ranks are replicas"),
