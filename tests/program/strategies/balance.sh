@@ -66,8 +66,8 @@ done
 
 for i in $(seq 80); do echo "{\"text\": \"$(seq -s ' ' "$i" $((i + i % 7 + 1)))\"}"; done >texts.jsonl
 for flags in "" "--class-weights 1,2,3,4,5,6,7,8,9,10" "--accumulate 3" "--accumulate 0" "--batch-schedule cosine" \
-    "--model.dropout 0.2 --augment mixup" "--penalty l2 --clip 0.1" "--model resnet --steps 3" \
-    "--model resnet --steps 2 --adversary fgsm" \
+    "--model.dropout 0.2 --augment mixup" "--penalty l2 --clip 0.1" "--model resnet --batch-norm sync --steps 3" \
+    "--model resnet --batch-norm sync --steps 2 --adversary fgsm" \
     "--data texts.jsonl --model transformer:layers=1,width=16,heads=2 --batch-size 4 --steps 6"; do
     read -ra words <<<"--recipe manual --lr 0.02 --steps 25 $flags"
     close "$(train "${words[@]}" "${equal[@]}" | field train_loss)" \
@@ -75,7 +75,7 @@ for flags in "" "--class-weights 1,2,3,4,5,6,7,8,9,10" "--accumulate 3" "--accum
 done
 
 # A wait inside a gradient is no work.
-train --model resnet --steps 5 "${unequal[@]}" --balance --output norm >/dev/null
+train --model resnet --batch-norm sync --steps 5 "${unequal[@]}" --balance --output norm >/dev/null
 ends_with norm 8x8x16x32
 
 # ---- changes of speed ----
