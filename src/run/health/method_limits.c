@@ -105,6 +105,16 @@ static void check_local_steps(const tally_run *run)
              "use at most 16 ranks, or --strategy powersgd");
 }
 
+/* The default optimizer has that momentum, but a given one or the fixed default may lack it. */
+static void check_aggregate(const tally_run *run)
+{
+    if (has(run, "variance_sensitive") && has(run, "synchronous") && !has(run, "mix") &&
+        !has(run, "worker_momentum") && !has(run, "sign_updates"))
+        warn(run,
+             "without worker momentum, small attacks harm this rule more than the mean",
+             "use --optimizer signum, or --aggregate centered_clip");
+}
+
 /* A new language model starts slowly on a server, and catches up later.  With 16 workers and one learning
  * rate for all layers, the loss of a small GPT was 9 % above one host's after 460 steps, and 0.5 % after
  * 1,080.  A higher rate for the embeddings closes that gap, and so does Muon. */
@@ -351,6 +361,7 @@ void run_warn_of_method_limits(const tally_run *run)
     if (run->comm->size < 2) return;
     check_compressor(run);
     check_local_steps(run);
+    check_aggregate(run);
     check_language_model(run);
     check_layerwise(run);
     if (tally_sampler_is_partitioned(&run->sampler) && run->workers > 1)

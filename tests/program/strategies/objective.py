@@ -105,6 +105,8 @@ def warnings():
                          ("needs more steps", "--compression topk:k=0.001"),
                          ("needs more steps", f"{SERVER} --compression two_bit"),
                          ("no learning rate", "--mix federated"),
+                         ("worker momentum", "--aggregate median --optimizer adamw"),
+                         ("worker momentum", "--aggregate krum:f=0 --optimizer momentum --lr 0.1"),
                          ("its own classes", f"{norm} --batch-norm local"),
                          ("majority", "--shards sizes --strategy vote"),
                          ("drift apart", "--shards dirichlet --strategy diloco"),
