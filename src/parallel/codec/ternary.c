@@ -220,8 +220,7 @@ const tally_codec_ops tally_codec_ternary = {
               .brief =
                   "TernGrad: stochastic rounding to -s, 0 or s, five values per byte", .paper = "Wen et al. 2017 (TernGrad), arXiv:1705.07878",
               .options = options,
-              .options_size = sizeof(codec_ternary),
-              .brings = "if !clip=0 provides high_distortion"},
+              .options_size = sizeof(codec_ternary)},
     .bytes = "4 ceil(n / block) + ceil(n / 5)",
     .biased = true,
     .open = open,

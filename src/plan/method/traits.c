@@ -189,7 +189,10 @@ static void of_distortion(parts *p, const tally_codec_ops *ops)
     add(p, is_low, "provides low_distortion");
     add(p, !is_built_in && c.distortion <= 0x1p-14 && !ops->summable && c.bytes <= 2,
         "provides half_precision");
-    add(p, !c.is_biased && isfinite(c.distortion) && c.distortion > 4,
+    /* A built-in bound is infinite where values are cut off at a given range. */
+    add(p,
+        isfinite(c.distortion) ? !c.is_biased && c.distortion > 4
+                               : is_built_in && ops->distortion && c.bytes < 2,
         "provides high_distortion");
     add(p, !is_low && !c.is_lossless, "provides coarse_messages");
     add(p, !is_low && !c.is_lossless && c.is_biased, "provides biased_messages");

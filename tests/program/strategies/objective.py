@@ -103,6 +103,8 @@ def warnings():
     norm = "--model file:lines=dense;batch_norm;dense --shards labels:k=4"
     for words, flags in [("cannot keep up", f"{SERVER} --consistency local_sgd --compression topk"),
                          ("needs more steps", "--compression topk:k=0.001"),
+                         ("needs more steps", "--compression grid:low=-1,high=1"),
+                         ("needs more steps", "--compression ternary:clip=2.5"),
                          ("needs more steps", f"{SERVER} --compression two_bit"),
                          ("no learning rate", "--mix federated"),
                          ("worker momentum", "--aggregate median --optimizer adamw"),
