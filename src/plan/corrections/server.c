@@ -1,7 +1,7 @@
 /* server.c — the recipe's rules for the parameter server. */
 
 #include "kernels/vector/elementary.h"
-#include "plan/recipe/recipe.h"
+#include "plan/recipe/scaling.h"
 #include "train/server/consistency/consistency.h"
 
 #include <math.h>
@@ -35,9 +35,29 @@ static void shorten_second_moment(recipe *r)
                    "a short second moment for local steps");
 }
 
-/* Staleness acts as momentum (Mitliagkas et al., arXiv:1605.09774), and the stable rate falls in
- * proportion to it (Zhang et al., arXiv:1511.05950).  Fine-tuning is far below that limit, and
- * only follows the smaller batch of an update. */
+/* The optimizer keeps the part of SHORT_BETA1 that the method's own momentum leaves, so that both together
+ * average as many gradients.  Without any momentum, Adam is stable only at a far lower rate. */
+static void share_momentum(recipe *r, double of_method, const char *reason)
+{
+    const double rest = 1 - (1 - SHORT_BETA1) / (1 - of_method);
+
+    recipe_set_momentum(r, fmax(round(100 * rest) / 100, 0), reason);
+}
+
+/* A short run of a new network has a rate near the limit of stability, and a warm-up that is over after a
+ * few stale updates.  Transformers, tables and Muon have rates that allow for the length of a run. */
+static void adapt_to_short_run(recipe *r)
+{
+    if (r->steps > 0 && !r->has[CAP_pretrained_weights] && !r->has[CAP_tabular] &&
+        !r->has[CAP_orthogonal_updates] && !r->learns_attention)
+        recipe_scale_rate(
+            r, sqrt(recipe_clamp(r->steps, MIN_RUN_STEPS, NEEDED_STEPS) / NEEDED_STEPS),
+            "stale updates in a short run");
+}
+
+/* Staleness acts as a momentum of 1 - 1 / pushes (Mitliagkas et al., arXiv:1605.09774), and the stable
+ * rate falls in proportion (Zhang et al., arXiv:1511.05950).  Fine-tuning is far below that limit, and
+ * only follows the smaller batch of an update.  A new transformer learns less with any further momentum. */
 static void adapt_to_staleness(recipe *r)
 {
     const double pushes = r->workers * fmax(recipe_number(r, "trainer.in_flight"), 1);
@@ -45,7 +65,11 @@ static void adapt_to_staleness(recipe *r)
     if (pushes < 2) return;
     recipe_scale_rate(r, 1 / (r->has[CAP_pretrained_weights] ? sqrt(pushes) : pushes),
                       "stale gradients");
-    recipe_set_momentum(r, 0, "no momentum, since gradients are stale");
+    if (r->learns_attention || r->has[CAP_pretrained_weights])
+        recipe_set_momentum(r, 0, "no momentum, since gradients are stale");
+    else
+        share_momentum(r, 1 - 1 / pushes, "staleness acts as momentum");
+    if (r->has[CAP_coarse_messages]) adapt_to_short_run(r);
 }
 
 /* A step is several updates with smaller batches.  Adam's rate follows the square root of the batch
@@ -66,6 +90,7 @@ static void adapt_to_lookahead(recipe *r)
                                                   ? -0.5
                                                   : -LOOKAHEAD_EXPONENT),
                       "several stale updates per step");
+    if (r->facts && scaling_is_step_limited(r)) adapt_to_short_run(r);
     if (r->has[CAP_sign_updates]) { /* The workers have Signum's momentum. */
         recipe_set(r, "consistency.lead", 0, "a sign predicts the next steps poorly");
         return;
@@ -81,20 +106,24 @@ static void adapt_to_delayed_rounds(recipe *r)
 {
     recipe_set_momentum(r, SHORT_BETA1, "less momentum for asynchronous rounds");
     shorten_second_moment(r);
+    adapt_to_short_run(r);
 }
 
-/* The momentum moves from the workers to the server, where it averages over all of them.  It lengthens
- * the steps by 1 / (1 - momentum), and needs enough rounds to correct its overshoot. */
+/* The momentum moves from the workers to the server, where it averages over all of them, as far as the
+ * run has the rounds to correct its overshoot.  It lengthens the steps by 1 / (1 - momentum). */
 static void adapt_to_predicted_rounds(recipe *r)
 {
     const double rounds = r->steps / recipe_number(r, "consistency.every");
+    const bool is_near_limit = r->workers > 1 && !r->has[CAP_pretrained_weights];
 
     recipe_set(r, "consistency.momentum",
-               recipe_clamp(1 - PREDICTED_ROUNDS / rounds, 0, PREDICTED_MAX_MOMENTUM),
+               recipe_clamp(1 - PREDICTED_ROUNDS / rounds, 0, SHORT_BETA1),
                "for %.0f rounds", rounds);
-    recipe_scale_rate(r, 1 - recipe_number(r, "consistency.momentum"),
-                      "the server's momentum");
-    recipe_set_momentum(r, 0, "the server has the momentum");
+    const double momentum = recipe_number(r, "consistency.momentum");
+
+    recipe_scale_rate(r, fmin(1 - momentum, is_near_limit ? STALE_RATE_SHARE : 1),
+                      "stale rounds and the server's momentum");
+    share_momentum(r, momentum, "the momentum that the server does not have");
     shorten_second_moment(r);
     recipe_set(r, "schedule.hold", HOLD_SHARE,
                "a late decay, since the server averages");
@@ -115,7 +144,7 @@ static void adapt_to_consistency(recipe *r)
     else if (r->has[CAP_asynchronous_rounds])
         adapt_to_delayed_rounds(r);
     else if (r->has[CAP_buffered_pushes])
-        recipe_scale_rate(r, BUFFERED_RATE_SHARE, "stale gradients");
+        recipe_scale_rate(r, STALE_RATE_SHARE, "stale gradients");
     else if (r->has[CAP_sharded_table])
         recipe_set_momentum(r, SHORT_BETA1, "less momentum, since gradients are stale");
 }

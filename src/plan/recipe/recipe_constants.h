@@ -263,10 +263,8 @@ static const double LOOKAHEAD_EXPONENT = 0.75;
 static const double LOOKAHEAD_MOMENTUM_DECAY = 0.1;
 /* The server's momentum is 1 - PREDICTED_ROUNDS / rounds: it needs rounds to correct its overshoot. */
 static const double PREDICTED_ROUNDS = 20;
-/* More momentum on the server overshoots in any run. */
-static const double PREDICTED_MAX_MOMENTUM = 0.8;
-/* A buffered update is a step or two late, and stable at this share of the rate. */
-static const double BUFFERED_RATE_SHARE = 0.4;
+/* An update that is a step or a round late is stable at this share of the rate. */
+static const double STALE_RATE_SHARE = 0.4;
 
 /* ---- local steps and gossip ---- */
 
