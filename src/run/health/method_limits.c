@@ -215,17 +215,11 @@ static void check_shards(const tally_run *run)
         warn(run, "local steps drift apart on shards with different classes",
              "use fewer steps per round, or --strategy powersgd");
     else if (has(run, "worker_steps"))
-        warn(run,
-             "a server weights local steps by speed and not by the size of a shard",
+        warn(run, "a server weights local steps equally and not by the size of a shard",
              "use --strategy diloco");
     else if (is_skewed && has(run, "coarse_messages") && !has(run, "scaled_signs"))
         warn(run, "compression errors are large on shards with different classes",
              "use --compression bf16, or --strategy powersgd");
-    if (has(run, "server_ranks") && !has(run, "gathered_pushes") &&
-        run->holders < run->workers && run->workers == run->comm->size)
-        warn(run,
-             "the server's rank waits for no link and trains on its shard most often",
-             "use --trainer.computes false");
 }
 
 /* A sample that outweighs a whole batch makes an outlier of its gradient. */

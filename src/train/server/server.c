@@ -42,7 +42,7 @@ static const tally_option options[] = {
         "whether a single server also computes gradients; auto: with the consistency models lookahead and local_sgd"),
     TALLY_OPTION(
         REAL, tally_server, max_lead, NULL, "[0, 1000]",
-        "if a single asynchronous server computes: the maximum work of a worker on its host, relative to the mean of the others; 0: no limit; default: 2"),
+        "if a single asynchronous server computes: the maximum work of a worker on its host, relative to the mean of the others; 0: no limit, also for fast workers on --shards; default: 2"),
     TALLY_OPTION(REAL, tally_server, flops, "1e11", "(0, inf)",
                  "speed of a rank in FLOP/s; used only with simulated ranks"),
     TALLY_OPTION(REAL, tally_server, nap, "0", "[0, 3600]",

@@ -112,22 +112,7 @@ static void warn_of_few_updates(const tally_store *s, uint64_t steps)
         tally_text_plural(updates));
 }
 
-static void warn_of_uneven_partition(const tally_store *s)
-{
-    double min = (double)INFINITY, max = 0;
-
-    if (!tally_sampler_is_partitioned(s->job->sampler)) return;
-    for (int m = 0; m < s->count; m++) {
-        min = fmin(min, s->tale->worker[m].speed);
-        max = fmax(max, s->tale->worker[m].speed);
-    }
-    if (max > 2 * min && !s->consistency->may_start)
-        tally_store_warn(
-            s,
-            "one worker trained on more than twice the samples of another, so the model favors its part of the data; --consistency ssp keeps the workers level");
-}
-
-/* The workers of --shards local take as many batches as their speed allows. */
+/* The workers of --shards local take nearly equal numbers of batches, whatever their samples. */
 static void tell_of_own_samples(const tally_store *s)
 {
     const tally_sampler *p = s->job->sampler;
@@ -139,7 +124,7 @@ static void tell_of_own_samples(const tally_store *s)
     for (int m = 0; m < s->count; m++)
         tally_order_add_usage(p, m, s->clients[m].batches, &all);
     say(s->job->observer,
-        "--shards local: at their speeds, the workers left out %llu of %llu training samples, and made %llu repetitions",
+        "--shards local: the workers left out %llu of %llu training samples, and made %llu repetitions",
         (unsigned long long)all.unused, (unsigned long long)p->train_count,
         (unsigned long long)all.repeated);
 }
@@ -234,7 +219,6 @@ tally_status tally_store_sum_up(tally_store *s, double seconds)
     tally_server_stats_set_updates(s->tale, tally_store_updates(s));
     if (s->index > 0) return TALLY_OK;
     warn_of_few_updates(s, (uint64_t)steps);
-    warn_of_uneven_partition(s);
     tell_of_own_samples(s);
     if (steps >= MIN_STEPS_FOR_SHARES) warn_of_idle_workers(s);
     fair_share_warn(s);

@@ -112,9 +112,8 @@ def warnings():
                          ("its own classes", f"{norm} --batch-norm local"),
                          ("majority", "--shards sizes --strategy vote"),
                          ("drift apart", "--shards dirichlet --strategy diloco"),
-                         ("by speed", f"--shards sizes {SERVER} --consistency local_sgd"),
+                         ("steps equally", f"--shards sizes {SERVER} --consistency local_sgd"),
                          ("compression errors", "--shards dirichlet --compression topk"),
-                         ("most often", f"--shards sizes {SERVER} --trainer.servers 1 --trainer.computes true"),
                          ("most batches lack", "--class-weights 99,1,1,1,1,1,1,1,1,1 --batch-size 1 --clip 1")]:
         assert words in run(f"--data digits --dry-run {flags}", 4).stderr, flags
     for flags in f"{norm} --compression bf16", f"--shards labels:k=4 {SERVER}", "--strategy sparseloco --class-weights balanced":

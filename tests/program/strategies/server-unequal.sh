@@ -31,7 +31,21 @@ parts=(--shards labels:k=4 --optimizer sgd --lr 0.05)
 synchronous=$(train "${parts[@]}" --comm sim:ranks=3 --exchange ordered | field final_weights_xxh3)
 [ "$(served "${parts[@]}" --consistency bsp | field final_weights_xxh3)" = "$synchronous" ] || fail "bsp with --shards"
 holds "$(served --shards labels:k=4 --trainer.nap 0.01 | field test_accuracy) > 0.85" "equal speeds"
-served --shards labels:k=4 --trainer.computes true --trainer.nap 0.1 --comm.speeds 1000x1x1x1 >"$work/out" 2>"$work/err"
-holds "$(field test_accuracy <"$work/out") < 0.6" "one worker's classes"
-grep -q "favors its part" "$work/err" || fail "no warning: $(cat "$work/err")"
+
+# Each shard counts equally at any speeds, unless the limit is removed.
+shares() { python3 -c 'import json, sys; print(max(w["share"] for w in json.load(sys.stdin)["workers"]))'; }
+fast=(--shards labels:k=4 --trainer.computes true --trainer.nap 0.1 --comm.speeds 1000x1x1x1)
+served "${fast[@]}" >"$work/out"
+holds "$(field test_accuracy <"$work/out") > 0.85 && $(shares <"$work/out") < 0.27" "a fast worker's classes"
+for method in "--trainer.record $work/order" "--consistency async --trainer.in_flight 2" "--consistency local_sgd:every=4"; do
+    read -ra words <<<"$method"
+    holds "$(served "${fast[@]}" "${words[@]}" | shares) < 0.29" "$method"
+done
+holds "$(served "${fast[@]}" --trainer.max_lead 0 | field test_accuracy) < 0.6" "one worker's classes"
+
+# The others wait neither for a dead worker, nor until one that returns has caught up.
+served "${fast[@]}" --comm.fault kill@300 --comm.fault_rank 2 --stall-timeout 1 >"$work/out" 2>"$work/err"
+holds "$(field lost_workers <"$work/out") == 1 && $(shares <"$work/out") < 0.35" "a dead worker"
+served "${fast[@]}" --comm.fault freeze@150 --comm.fault_seconds 5 --comm.fault_rank 2 --stall-timeout 1 >"$work/out" 2>"$work/err"
+holds "$(field returned_workers <"$work/out") == 1 && $(shares <"$work/out") > 0.27" "a worker that returns"
 finish

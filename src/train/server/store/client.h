@@ -38,6 +38,7 @@ struct tally_client {
     uint64_t turn_length; /* of its next turn; a consistency model may change it */
     uint64_t saved_turn_length; /* that of the checkpoint; 0: unknown */
     uint64_t batches;           /* that it has computed in the whole run */
+    uint64_t assigned_batches;  /* in this session; more once it came back */
     uint64_t part_step;         /* the next batch of its part of the data: parts.c */
     uint32_t dealt_step;        /* the batch of `turn` */
     uint16_t dealt_part;

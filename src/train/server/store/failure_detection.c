@@ -12,6 +12,7 @@
  * they would have to reassign its work identically, or if workers are also servers. */
 
 #include "base/digits.h"
+#include "base/scalar.h"
 #include "base/system/running_clock.h"
 #include "data/shards.h"
 #include "train/server/store/serve.h"
@@ -38,6 +39,7 @@ static void welcome(tally_store *s, tally_client *p)
 {
     uint64_t slowest = tally_store_slowest(s);
 
+    p->assigned_batches = tally_max(p->assigned_batches, fair_share_fewest_batches(s));
     p->presence = p->pending ? WORKING : WAITING;
     p->tale->lost = false;
     s->tale->lost--;

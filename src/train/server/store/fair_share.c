@@ -1,4 +1,7 @@
-/* fair_share.c — keeps a server that also computes from taking most of the samples.
+/* fair_share.c — keeps some workers from taking most of the samples.
+ *
+ * On shards, a worker starts only while it is a few batches ahead of the slowest at most, so that each
+ * shard counts as in a synchronous run.  Otherwise only a server that also computes is limited:
  *
  *     a push of another worker      credit += max_lead work / number of other workers
  *     a push of a limited worker    credit -= work
@@ -8,19 +11,52 @@
  * of computation, and either credit lets a worker start.  A slow worker earns seconds as quickly as a
  * fast one, so it delays nobody after its first push.  Nobody waits for a worker whose push is overdue. */
 
+#include "base/scalar.h"
+#include "data/shards.h"
 #include "train/common/async_stats.h"
 #include "train/server/store/serve.h"
 
 #include <math.h>
 
-/* A replay cannot repeat decisions that depend on a clock, and a program sets its own pace. */
+/* Other consistency models limit the lead themselves, and a program sets its own pace. */
+static bool needs_limit(const tally_store *s)
+{
+    return !s->consistency->need && !s->consistency->may_start &&
+           !s->job->options->program && server_max_lead(s->job->options) > 0;
+}
+
+/* ---- workers with their own shards ---- */
+
+uint64_t fair_share_fewest_batches(const tally_store *s)
+{
+    uint64_t fewest = UINT64_MAX;
+
+    for (const tally_client *p = s->clients; p < s->clients + s->count; p++)
+        if (p->presence != LOST) fewest = tally_min(fewest, p->assigned_batches);
+    return fewest == UINT64_MAX ? 0 : fewest;
+}
+
+/* The lead absorbs varying step times.  The worker with the fewest batches never waits. */
+bool fair_share_is_ahead(const tally_store *s, const tally_client *p)
+{
+    enum { MAX_LEAD_BATCHES = 4 };
+
+    return tally_sampler_is_partitioned(s->job->sampler) && needs_limit(s) &&
+           tally_store_coordinates(s) &&
+           p->assigned_batches > fair_share_fewest_batches(s) +
+                                     tally_max(p->turn_length, MAX_LEAD_BATCHES);
+}
+
+/* ---- a server that computes ---- */
+
+/* A replay cannot repeat decisions that depend on a clock. */
 static bool applies(const tally_store *s)
 {
     const tally_server *o = s->job->options;
 
     return s->servers == 1 && s->count > 1 && s->count == s->job->comm->size &&
-           !s->consistency->need && !s->consistency->may_start && !o->record &&
-           !o->replay && !o->program && server_max_lead(o) > 0;
+           needs_limit(s) && !o->record && !o->replay &&
+           !tally_sampler_is_partitioned(s->job->sampler);
 }
 
 static bool is_limited(const tally_store *s, const tally_client *p)

@@ -136,6 +136,7 @@ static tally_status send_reply(tally_store *s, tally_client *p)
                              .part = p->dealt_part,
                              .stop = tally_stop_requested() || s->divergence[0],
                              .remember = tally_recall_is_due(s, p->turn)};
+    p->assigned_batches += p->turn.count;
     TALLY_TRY(assign(s, p, a));
     TALLY_TRY(tally_server_send(s->job, p->rank, TAG_REPLY, &a->reply, sizeof a->reply,
                                 &a->sends[SEND_NOTE]));
@@ -176,7 +177,9 @@ static bool deal(tally_store *s, tally_client *p)
 static bool may_start(tally_store *s, tally_client *p)
 {
     if (s->phase != RUNNING) return !tally_store_coordinates(s);
-    if (waits_for_checkpoint(s) || fair_share_is_exceeded(p)) return false;
+    if (waits_for_checkpoint(s) || fair_share_is_exceeded(p) ||
+        fair_share_is_ahead(s, p))
+        return false;
     return (!s->consistency->may_start || s->consistency->may_start(s, p)) &&
            deal(s, p);
 }

@@ -2,7 +2,7 @@
  *
  *     serve.c      the loop: waits for what comes first
  *     replies.c    what workers are sent, and when
- *     fair_share.c limits the share of the workers beside the server
+ *     fair_share.c limits the share of fast workers
  *     receive.c    the messages of a push
  *     push.c       a complete push, from validation to the reply
  *     wire.c       room for messages, and letting go of them
@@ -50,6 +50,12 @@ tally_status tally_store_wait(tally_store *s, double deadline, bool *any);
 tally_status tally_store_answer(tally_store *s);
 
 /* ---- fair_share.c ---- */
+
+/* The fewest batches that a worker which is not lost has been assigned. */
+uint64_t fair_share_fewest_batches(const tally_store *s);
+
+/* Whether p has to wait until the others have started more batches of their shards. */
+bool fair_share_is_ahead(const tally_store *s, const tally_client *p);
 
 /* Accounts for p's push, before its statistics are updated. */
 void fair_share_count(tally_store *s, tally_client *p, bool is_valid);
