@@ -129,6 +129,12 @@ static void adapt_to_predicted_rounds(recipe *r)
                "a late decay, since the server averages");
 }
 
+/* A transformer learns less with momentum on the workers, so the server must have all of it. */
+double server_needed_rounds(bool is_transformer)
+{
+    return is_transformer ? round(PREDICTED_ROUNDS / (1 - SHORT_BETA1)) : NEEDED_ROUNDS;
+}
+
 /* The update of a row server or of a buffered one has the batch size of a synchronous step, and is
  * one or two steps late. */
 static void adapt_to_consistency(recipe *r)

@@ -201,8 +201,10 @@ static void assess_servers(auto_conditions *c, const settings *base)
 
 static tally_status assess_batches(auto_conditions *c, const plan_candidate *base)
 {
-    if (auto_has_fixed_length(c) || c->request->resolved->pipeline > 1 ||
-        !auto_batch_is_open(c->request))
+    const bool is_open = !auto_has_fixed_length(c);
+
+    if (!c->facts || c->request->job.own_objective || c->request->resolved->steps ||
+        c->request->resolved->pipeline > 1 || !auto_batch_is_open(c->request))
         return TALLY_OK;
     plan_facts facts = *c->facts;
     SCOPED_SETTINGS one = {0};
@@ -211,11 +213,12 @@ static tally_status assess_batches(auto_conditions *c, const plan_candidate *bas
     TALLY_TRY(plan_compute(c->request, &facts, base, &one));
     const recipe r = recipe_of(&one, &facts);
 
-    c->samples = (double)one.resolved->epochs * (facts.rows - facts.held_out);
+    if (is_open)
+        c->samples = (double)one.resolved->epochs * (facts.rows - facts.held_out);
     if (scaling_applies(&r) && !tally_settings_given(c->request, "rate")) {
         const double samples = (double)one.resolved->epochs * facts.rows;
 
-        c->max_batch = scaling_max_batch(&r, samples);
+        if (is_open) c->max_batch = scaling_max_batch(&r, samples);
         c->critical_batch = scaling_critical_batch(&r, samples);
     }
     return TALLY_OK;
@@ -230,6 +233,8 @@ tally_status auto_assess_methods(auto_conditions *c, auto_timer *timer,
     if (assess_batches(c, &base))
         tally_error_clear(); /* the options need several ranks */
     TALLY_TRY(auto_options_on(c, auto_count_hosts(c), &base, &exact));
+    c->is_fine_tuning = has(&exact, "pretrained_weights");
+    c->has_own_shards = has(&exact, "owned_samples");
     for (size_t k = AUTO_EXACT + 1; k < AUTO_METHODS; k++) {
         SCOPED_SETTINGS plan = {0};
 

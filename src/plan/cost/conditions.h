@@ -28,6 +28,7 @@ typedef struct auto_conditions {
     const tally_comm *comm; /* with its topology; NULL: all hosts have as many ranks */
     size_t base; /* the method of the request as it is: all-reduce, or the server */
     bool may_drop_hosts;
+    bool is_fine_tuning, has_own_shards;
     bool may_dedicate, may_colocate; /* servers on their own ranks, or on all */
     rank_rates rates;                /* from which the timings follow */
     auto_timings timings;            /* of the slowest rank */

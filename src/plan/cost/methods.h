@@ -12,6 +12,7 @@ typedef struct auto_method {
     double steps_per_doubling, rounds_lost; /* what longer rounds add to the steps */
     bool is_local;                          /* it takes rounds of local steps */
     bool sends_signs;
+    bool is_coarse;      /* its messages have about a bit per weight */
     bool suits_one_host; /* it saves more than bytes */
     bool sends_rows;     /* of the table of a model for sparse input */
 } auto_method;

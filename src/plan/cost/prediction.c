@@ -15,6 +15,7 @@
 #include "plan/exchange/buckets.h"
 #include "plan/exchange/rows.h"
 #include "plan/method/micro_batches.h"
+#include "plan/recipe/recipe_constants.h"
 #include "train/common/learner/work_distribution.h"
 #include "train/trainer.h"
 
@@ -82,7 +83,9 @@ double auto_relative_time(const auto_conditions *c, const auto_plan *plan)
         slowest = fmax(slowest, c->times[r]);
         speed += 1 / c->times[r];
     }
-    return auto_has_servers(plan->method) ? (ranks - servers) / speed : slowest;
+    return auto_has_servers(plan->method) && !c->has_own_shards
+               ? (ranks - servers) / speed
+               : slowest;
 }
 
 /* The expected maximum grows with about the logarithm of the ranks, and a round averages over its steps. */
@@ -251,6 +254,9 @@ void auto_predict(const auto_conditions *c, const tally_config *o, auto_plan *pl
                                                          &job, method->is_local);
     if (isinf(plan->step_seconds)) return;
     plan->step_factor = auto_step_factor(method, workers, plan->rounds, planned);
+    /* Coarse messages delay the start from random weights by about the steps of the shortest run. */
+    if (method->is_coarse && !c->is_fine_tuning && auto_may_extend(c, plan))
+        plan->step_factor = fmax(plan->step_factor, 2 * MIN_RUN_STEPS / planned);
     plan->extends = plan->step_factor > 1 && auto_may_extend(c, plan) && !has_servers;
     plan->steps = plan->extends ? ceil(planned * plan->step_factor) : planned;
     /* Local steps on a server take whole epochs more, which a resume can extend. */

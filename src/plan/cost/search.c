@@ -127,6 +127,18 @@ static bool keep_samples(const auto_conditions *c, tally_config *o, auto_plan *p
     return true;
 }
 
+/* Stale updates need enough rounds, and steps that a large batch would not leave. */
+static bool has_too_few_updates(const auto_conditions *c, const auto_plan *p)
+{
+    const bool is_transformer = c->facts && c->facts->model.is_transformer;
+
+    if (p->rounds.every)
+        return p->steps <
+               server_needed_rounds(is_transformer) * (double)p->rounds.every;
+    return c->may_drop_hosts && p->hosts > min_hosts(c) && c->critical_batch > 0 &&
+           p->global_batch > MAX_USEFUL_GROWTH * c->critical_batch;
+}
+
 static auto_plan predict(const auto_conditions *c, tally_config o, auto_plan plan)
 {
     const double too_large = c->too_large[plan.method];
@@ -139,6 +151,8 @@ static auto_plan predict(const auto_conditions *c, tally_config o, auto_plan pla
     /* If the others mostly wait, a server that computes trains almost alone, as one host would. */
     if (first_method(c) != AUTO_SERVER && auto_has_servers(plan.method) &&
         !plan.servers && plan.step_seconds > 1.5 * plan.compute)
+        plan.cost = (double)INFINITY;
+    if (auto_has_servers(plan.method) && has_too_few_updates(c, &plan))
         plan.cost = (double)INFINITY;
     if (plan.clients > c->max_clients && c->max_clients > 0)
         plan.cost = (double)INFINITY;

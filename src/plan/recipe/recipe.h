@@ -234,6 +234,9 @@ void server_choose_consistency(recipe *r);
 batch_correction server_correct_batch(const recipe *r);
 void server_correct_optimizer(recipe *r);
 
+/* The rounds of local steps that a run needs to keep the quality of one host. */
+double server_needed_rounds(bool is_transformer);
+
 /* ---- corrections/local.c: for local steps and gossip ---- */
 
 batch_correction local_correct_batch(const recipe *r);

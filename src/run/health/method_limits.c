@@ -138,7 +138,9 @@ static void check_language_model(const tally_run *run)
              !has(run, "rule.embedding_ratio"))
         warn(run, "stale gradients slow a new language model down in a run this short",
              "train for 1000 steps or more, or use --optimizer adamw");
-    else if (ends_early && has(run, "predicted_rounds") && run->workers > 1)
+    else if (ends_early && has(run, "predicted_rounds") && run->workers > 1 &&
+             (double)run->steps <
+                 server_needed_rounds(true) * recipe_number(&r, "consistency.every"))
         warn(run, "local steps slow a new language model down in a run this short",
              "use --consistency lookahead, which communicates in every step");
 }
