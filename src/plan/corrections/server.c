@@ -45,14 +45,18 @@ static void share_momentum(recipe *r, double of_method, const char *reason)
 }
 
 /* A short run of a new network has a rate near the limit of stability, and a warm-up that is over after a
- * few stale updates.  Transformers, tables and Muon have rates that allow for the length of a run. */
-static void adapt_to_short_run(recipe *r)
+ * few stale updates.  Transformers, tables and Muon have rates that allow for the length of a run.
+ * Returns the share of the rate that remains. */
+static double adapt_to_short_run(recipe *r)
 {
-    if (r->steps > 0 && !r->has[CAP_pretrained_weights] && !r->has[CAP_tabular] &&
-        !r->has[CAP_orthogonal_updates] && !r->learns_attention)
-        recipe_scale_rate(
-            r, sqrt(recipe_clamp(r->steps, MIN_RUN_STEPS, NEEDED_STEPS) / NEEDED_STEPS),
-            "stale updates in a short run");
+    if (!(r->steps > 0) || r->has[CAP_pretrained_weights] || r->has[CAP_tabular] ||
+        r->has[CAP_orthogonal_updates] || r->learns_attention)
+        return 1;
+    const double share =
+        sqrt(recipe_clamp(r->steps, MIN_RUN_STEPS, NEEDED_STEPS) / NEEDED_STEPS);
+
+    recipe_scale_rate(r, share, "stale updates in a short run");
+    return share;
 }
 
 /* Staleness acts as a momentum of 1 - 1 / pushes (Mitliagkas et al., arXiv:1605.09774), and the stable
@@ -75,7 +79,8 @@ static void adapt_to_staleness(recipe *r)
 /* A step is several updates with smaller batches.  Adam's rate follows the square root of the batch
  * size, and its momentum averages as many samples as before (Malladi et al., arXiv:2205.10287).
  * Training from random weights is near the limit of stability, which staleness lowers.  A short
- * second moment reduces the steps as soon as the gradients oscillate. */
+ * second moment reduces the steps as soon as the gradients oscillate, and a short run overshoots with a
+ * long first one. */
 static void adapt_to_lookahead(recipe *r)
 {
     const double batches = r->workers * fmax(recipe_number(r, "trainer.in_flight"), 1);
@@ -90,13 +95,19 @@ static void adapt_to_lookahead(recipe *r)
                                                   ? -0.5
                                                   : -LOOKAHEAD_EXPONENT),
                       "several stale updates per step");
-    if (r->facts && scaling_is_step_limited(r)) adapt_to_short_run(r);
+    const double shortening =
+        r->facts && scaling_is_step_limited(r) ? adapt_to_short_run(r) : 1;
+
+    if (r->learns_attention)
+        recipe_set(r, "schedule.hold", HOLD_SHARE,
+                   "a late decay makes up for the lower rate");
     if (r->has[CAP_sign_updates]) { /* The workers have Signum's momentum. */
         recipe_set(r, "consistency.lead", 0, "a sign predicts the next steps poorly");
         return;
     }
-    recipe_set_momentum(r, fmin(1 - LOOKAHEAD_MOMENTUM_DECAY / updates, MAX_BETA),
-                        "more momentum for several updates per step");
+    recipe_set_momentum(
+        r, fmin(1 - LOOKAHEAD_MOMENTUM_DECAY / (shortening * updates), MAX_BETA),
+        "more momentum for several updates per step");
     recipe_set(r, "rule.beta2", SHORT_BETA2,
                "a short second moment, since gradients are stale");
 }
