@@ -71,6 +71,30 @@ class Methods(unittest.TestCase):
             self.assertIn("beta2=0.999,", plan(f"{MLP} {flags}")["rule"])
             self.assertIn("beta2=0.95,", plan(f"{GPT} {flags}")["rule"])
 
+    def test_the_workers_keep_the_momentum_that_the_server_lacks(self):
+        job = f"{MLP} --trainer server --comm sim:ranks=4 --consistency local_sgd:form=predicted,every=8"
+        for steps, server, workers in (160, 0, 0.8), (320, 0.5, 0.6), (800, 0.8, 0):
+            options = plan(f"{job} --steps {steps}")
+            self.assertIn(f"momentum={server},", options["consistency"])
+            self.assertIn(f"beta1={workers},", options["rule"])
+        self.assertIn("beta1=0.6,", plan(f"{MLP} {SERVER} --consistency ssp --trainer.in_flight 1 --comm sim:ranks=3")["rule"])
+
+    def test_a_server_trains_a_deep_network_in_a_short_run(self):
+        job = "--data mnist1k --model mlp:hidden=64x64x64x64x64x64"
+        exact = train(job)["test_accuracy"]
+        for method in "--strategy async", "--trainer server --consistency local_sgd:form=predicted,every=4":
+            self.assertGreater(train(f"{job} --hosts 4 {method}")["test_accuracy"], exact - 0.04, method)
+
+    def test_async_leaves_enough_rounds(self):
+        for job, rounds in (f"{MLP} --trainer.flops 1e8", 30), (f"{GPT} --trainer.flops 1e8 --epochs 4", 100):
+            run = train(f"{job} --strategy async --hosts 4 --link 1mbit,5ms")
+            self.assertGreaterEqual(run["steps"], rounds * int(re.search(r"every=(\d+)", run["options"]["consistency"])[1]), job)
+            self.assertNotIn("worse model", run["said"], job)
+
+    def test_auto_gives_the_vote_enough_steps(self):
+        said = dry_run("--data mnist1k --model cnn --hosts 4 --link 1gbit,50us --strategy auto").stderr
+        self.assertGreaterEqual(int(re.search(r"chose: .*vote.*--steps (\d+)", said)[1]), 200)
+
     def test_a_run_trains_with_the_derived_keys_of_its_consistency_model(self):
         job = f"{MLP} --trainer server --comm sim:ranks=2 --epochs 10 --consistency"
         derived = train(f"{job} local_sgd:form=predicted,every=2")
