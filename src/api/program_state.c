@@ -98,6 +98,14 @@ static bool suits_state(const char *key, const char *stored, const char *given)
            strcmp(key, "form") == 0;
 }
 
+/* The levels of a compressor follow the plan, since its state suits either value. */
+static bool overrides_stored(const settings *s, const tally_choice *c, const char *key)
+{
+    return tally_settings_key(s, c, key).at ||
+           (strcmp(key, "levels") == 0 && tally_derived_find(s, "exchange.levels") &&
+            tally_provides(c->member, NULL, "optional_replies"));
+}
+
 /* spec <- the stored value of an option, with the keys that the program has given.  Returns whether
  * the state suits them, and the program's member.  spec is empty if the stored value is invalid. */
 static bool merge_option(const tally_run *run, const char *option, const char *stored,
@@ -114,7 +122,7 @@ static bool merge_option(const tally_run *run, const char *option, const char *s
 
     for (const tally_option *o = status ? NULL : member->options;
          !status && o && o->name; o++) {
-        if (!tally_settings_key(s, c, o->name).at) continue;
+        if (!overrides_stored(s, c, o->name)) continue;
         status = tally_option_print(o, keys, before, sizeof before);
         if (!status)
             status = tally_option_print(tally_options_find(c->member, o->name), c->keys,

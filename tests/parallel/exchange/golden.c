@@ -91,7 +91,7 @@ static void check(const char *name, trial *t, const double *result)
 
 static void check_vote(const char *name)
 {
-    trial t = {"strategy", "vote"};
+    trial t = {"exchange", "vote:feedback=0.8"};
 
     check(name, &t, t.by_step);
 }
