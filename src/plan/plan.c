@@ -63,9 +63,9 @@ static tally_status choose_numbers(recipe *r)
     return r->status;
 }
 
-static bool has_conflict(const settings *run)
+static bool has_conflict(const settings *s)
 {
-    return tally_conflict_find(&run->selection, &(tally_conflict){0});
+    return tally_conflict_find(&s->selection, &(tally_conflict){0});
 }
 
 /* Without facts, a rate that may be meant for SGD is taken to be so, unless only the derived recipe
@@ -207,21 +207,21 @@ static tally_status adopt(settings *own, settings *planned)
     return TALLY_OK;
 }
 
-tally_status plan_apply(settings *run, const plan_facts *facts,
+tally_status plan_apply(settings *s, const plan_facts *facts,
                         const plan_candidate *candidate)
 {
     settings plan;
-    tally_status status = plan_compute(run, facts, candidate, &plan);
+    tally_status status = plan_compute(s, facts, candidate, &plan);
 
-    if (!status) status = adopt(run, &plan);
+    if (!status) status = adopt(s, &plan);
     tally_settings_close(&plan);
     return status;
 }
 
-tally_status plan_rounds(settings *run, uint64_t steps)
+tally_status plan_rounds(settings *s, uint64_t steps)
 {
     const plan_facts facts = {.ranks = 1, .workers = 1};
-    recipe r = recipe_of(run, &facts);
+    recipe r = recipe_of(s, &facts);
 
     r.steps = (double)steps;
     if (has_preset_rounds(&r)) rounds_adapt(&r, plan_preset_round(&r));

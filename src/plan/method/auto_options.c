@@ -13,14 +13,14 @@ static const char *const chosen[] = {"exchange", "codec", "mix", "outer"};
 
 enum { CHOSEN = sizeof chosen / sizeof *chosen };
 
-bool auto_is_requested(const settings *run)
+bool auto_is_requested(const settings *s)
 {
-    return run && plan_strategy_has(run, "automatic_strategy");
+    return s && plan_strategy_has(s, "automatic_strategy");
 }
 
-bool auto_is_async(const settings *run)
+bool auto_is_async(const settings *s)
 {
-    return run && plan_fits_server(run);
+    return s && plan_fits_server(s);
 }
 
 bool auto_sets(const char *name)
@@ -40,9 +40,9 @@ static const tally_choice *decider_of(const tally_choice *c)
     return c->implied_by;
 }
 
-bool auto_fixed_flags(const settings *run, char *text, size_t size)
+bool auto_fixed_flags(const settings *request, char *text, size_t size)
 {
-    const tally_selection *s = &run->selection;
+    const tally_selection *s = &request->selection;
     const tally_choice *trainer = tally_selection_option(s, "trainer");
     const tally_choice *zero = tally_selection_option(s, "zero");
     const tally_choice *fixed[CHOSEN + 2] = {NULL};

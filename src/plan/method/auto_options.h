@@ -9,17 +9,17 @@
 #include "plan/request/settings.h"
 
 /* Whether the run, which need not be resolved, has that strategy. */
-bool auto_is_requested(const settings *run);
+bool auto_is_requested(const settings *s);
 
 /* Whether it is a new command with --strategy async, for which the same search chooses among servers. */
-bool auto_is_async(const settings *run);
+bool auto_is_async(const settings *s);
 
 /* Whether the strategy sets the option with this stored name. */
 bool auto_sets(const char *name);
 
 /* text <- the flags of a resolved run that leave nothing to choose, such as "--compression and
  * --mix"; false if there are none.  Those that a strategy has set do not count. */
-bool auto_fixed_flags(const settings *run, char *text, size_t size);
+bool auto_fixed_flags(const settings *s, char *text, size_t size);
 
 /* Whether a plan derives the numbers that follow from another batch size or optimizer. */
 bool auto_derives_recipe(const settings *plan);

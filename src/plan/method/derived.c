@@ -1,4 +1,4 @@
-/* derived.c — the values that run/plan lays below the settings of a run. */
+/* derived.c — the values that the rules lay below the settings. */
 
 #include "plan/method/derived.h"
 

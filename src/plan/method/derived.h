@@ -1,4 +1,4 @@
-/* derived.h — the values that run/plan lays below the settings of a run.  Local. */
+/* derived.h — the values that the rules lay below the settings.  Local. */
 
 #ifndef TALLY_PLAN_METHOD_DERIVED_H
 #define TALLY_PLAN_METHOD_DERIVED_H
@@ -14,7 +14,7 @@ tally_status tally_derived_add(settings *s, derived_value value);
 tally_status tally_derived_apply(settings *s, derived_value value);
 
 /* text <- the reasons for an option and its keys.  Returns text, or NULL if nothing is derived. */
-const char *tally_derived_reason(const settings *run, const char *option,
+const char *tally_derived_reason(const settings *s, const char *option,
                                  char text[DERIVED_REASON_MAX]);
 
 #endif

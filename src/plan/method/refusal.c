@@ -15,7 +15,7 @@
 enum { ALTERNATIVES_MAX = 3, ADVICE_MAX = 2 * TALLY_CHOICE_TEXT_MOST };
 
 typedef struct alternatives {
-    const settings *run;
+    const settings *request;
     tally_facts facts;
     tally_remedy at[ALTERNATIVES_MAX];
     size_t count;
@@ -59,12 +59,12 @@ static bool is_same(const tally_remedy *a, const tally_remedy *b)
 /* Keeps those that need the fewest further steps.  A checkpoint fits only its own methods. */
 static void consider(alternatives *all, tally_remedy r)
 {
-    const settings *s = all->run;
+    const settings *s = all->request;
     bool resumes = false;
 
     for (const setting *x = s->at; x < s->at + s->count; x++)
         resumes |= x->origin == TALLY_FROM_MANIFEST && strcmp(x->name, "trainer") == 0;
-    if (!tally_remedy_complete(&r, all->run, all->facts) ||
+    if (!tally_remedy_complete(&r, all->request, all->facts) ||
         (resumes && tally_remedy_changes_method(&r)))
         return;
     if (all->count && r.further > all->at[0].further) return;
@@ -79,7 +79,7 @@ static void consider_removal(alternatives *all, const tally_conflict *conflict,
 {
     tally_remedy r = {0};
 
-    if (tally_remedy_remove(&r, all->run, conflict, c)) consider(all, r);
+    if (tally_remedy_remove(&r, all->request, conflict, c)) consider(all, r);
 }
 
 /* ---- their words ---- */
@@ -108,9 +108,9 @@ static bool needs_more_ranks(const alternatives *all, const tally_remedy *r)
     settings changed = {0};
     const bool needs =
         !all->facts.several_ranks && r->added[0] &&
-        !tally_remedy_apply(r, all->run, &changed) &&
+        !tally_remedy_apply(r, all->request, &changed) &&
         tally_trainer_spec_has(changed.resolved->trainer, TALLY_HAS_CONSISTENCY) &&
-        !tally_trainer_spec_has(all->run->resolved->trainer, TALLY_HAS_CONSISTENCY);
+        !tally_trainer_spec_has(all->request->resolved->trainer, TALLY_HAS_CONSISTENCY);
 
     tally_settings_close(&changed);
     return needs;
@@ -169,13 +169,13 @@ static void advise(alternatives *all, const tally_conflict *conflict, tally_reme
     append_alternatives(all, text, &used);
 }
 
-static tally_status refuse(const settings *run, const tally_selection *s,
+static tally_status refuse(const settings *request, const tally_selection *s,
                            const tally_conflict *conflict)
 {
     char first[TALLY_CHOICE_TEXT_MOST];
     char second[TALLY_CHOICE_TEXT_MOST];
     char advice[ADVICE_MAX];
-    alternatives all = {.run = run, .facts = s->facts};
+    alternatives all = {.request = request, .facts = s->facts};
     tally_remedy use = {0};
     const tally_choice *a = conflict->subject;
     const tally_choice *b = conflict->other;
@@ -190,12 +190,13 @@ static tally_status refuse(const settings *run, const tally_selection *s,
                       advice);
 }
 
-tally_status tally_settings_check(const settings *run, int ranks, bool no_data)
+tally_status tally_settings_check(const settings *request, int ranks, bool no_data)
 {
-    tally_selection s = run->selection;
+    tally_selection s = request->selection;
     tally_conflict conflict;
 
     s.facts.several_ranks = ranks > 1;
     s.facts.no_data = no_data;
-    return tally_conflict_find(&s, &conflict) ? refuse(run, &s, &conflict) : TALLY_OK;
+    return tally_conflict_find(&s, &conflict) ? refuse(request, &s, &conflict)
+                                              : TALLY_OK;
 }

@@ -56,15 +56,15 @@ bool tally_remedy_changes_method(const tally_remedy *r)
     return false;
 }
 
-tally_status tally_remedy_apply(const tally_remedy *r, const settings *run,
+tally_status tally_remedy_apply(const tally_remedy *r, const settings *request,
                                 settings *changed)
 {
 
     char flag[TALLY_LABEL_MOST], value[TALLY_CHOICE_TEXT_MOST];
 
-    *changed = (settings){.resume = run->resume, .job = run->job};
+    *changed = (settings){.resume = request->resume, .job = request->job};
 
-    for (const setting *x = run->at; x < run->at + run->count; x++)
+    for (const setting *x = request->at; x < request->at + request->count; x++)
         if (!removes(r, x)) TALLY_TRY(tally_settings_add(changed, *x));
     for (tally_substring text = added_by(r); next_added(&text, flag, value);)
         TALLY_TRY(tally_settings_set(changed, flag, value));
@@ -174,14 +174,14 @@ static bool remove_orphaned_keys(tally_remedy *r, const settings *s)
     return false;
 }
 
-static bool extend(tally_remedy *r, const settings *run, const tally_conflict *next)
+static bool extend(tally_remedy *r, const settings *s, const tally_conflict *next)
 {
     return tally_remedy_add_declared(r, next) ||
-           tally_remedy_remove(r, run, next, next->subject) ||
-           tally_remedy_remove(r, run, next, next->other);
+           tally_remedy_remove(r, s, next, next->subject) ||
+           tally_remedy_remove(r, s, next, next->other);
 }
 
-bool tally_remedy_complete(tally_remedy *r, const settings *run, tally_facts facts)
+bool tally_remedy_complete(tally_remedy *r, const settings *request, tally_facts facts)
 {
     bool resolved = false, extended = true;
 
@@ -189,15 +189,15 @@ bool tally_remedy_complete(tally_remedy *r, const settings *run, tally_facts fac
         settings changed;
         tally_conflict next;
 
-        if (tally_remedy_apply(r, run, &changed)) {
-            extended = remove_orphaned_keys(r, run);
+        if (tally_remedy_apply(r, request, &changed)) {
+            extended = remove_orphaned_keys(r, request);
         } else {
             tally_selection s = changed.selection;
 
             s.facts.several_ranks = facts.several_ranks;
             s.facts.no_data = facts.no_data && !adds(r, "trainer");
             resolved = !tally_conflict_find(&s, &next);
-            extended = !resolved && extend(r, run, &next);
+            extended = !resolved && extend(r, request, &next);
             r->further += extended;
         }
         tally_settings_close(&changed);

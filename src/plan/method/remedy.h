@@ -23,18 +23,18 @@ bool tally_remedy_add_declared(tally_remedy *r, const tally_conflict *conflict);
 
 /* Removes the setting that has led to c, one side of the conflict; if it is that of a stored
  * run, overrides it by the default.  false: there is none. */
-bool tally_remedy_remove(tally_remedy *r, const settings *run,
+bool tally_remedy_remove(tally_remedy *r, const settings *s,
                          const tally_conflict *conflict, const tally_choice *c);
 
 /* Adds to r until the run has no conflict with these facts; false if that fails. */
-bool tally_remedy_complete(tally_remedy *r, const settings *run, tally_facts facts);
+bool tally_remedy_complete(tally_remedy *r, const settings *s, tally_facts facts);
 
 /* Whether r adds a member of a family, or one of its keys. */
 bool tally_remedy_changes_method(const tally_remedy *r);
 
-/* *changed <- the resolved run with r.  It borrows from `run`, and is closed by
+/* *changed <- the resolved run with r.  It borrows from the request, and is closed by
  * tally_settings_close, after a failure too.  Returns TALLY_OPTION or TALLY_MEMORY. */
-tally_status tally_remedy_apply(const tally_remedy *r, const settings *run,
+tally_status tally_remedy_apply(const tally_remedy *r, const settings *request,
                                 settings *changed);
 
 #endif

@@ -41,7 +41,7 @@ typedef struct setting {
     const char *typed;                /* the value before any translation, or NULL */
 } setting;
 
-/* A value of run/plan: below every setting, and above presets and defaults. */
+/* A value of the rules: below every setting, and above presets and defaults. */
 typedef struct derived_value {
     const char *name;  /* "rate", "rule", "rule.beta2" */
     const char *value; /* NULL: the implied default, even if the strategy has another */
@@ -100,7 +100,7 @@ typedef struct settings {
     bool inherits_micro_batches; /* from defaults: see micro_batches.h */
     /* is_provisional: keys may be meant for members that the plan has yet to choose. */
     bool is_provisional;
-    bool is_recorded[TALLY_CHOICES_MOST]; /* of each option: by tally_config_record */
+    bool is_recorded[TALLY_CHOICES_MOST]; /* of each option: by tally_settings_record */
     /* For each option, a message if its implied default was dropped in a conflict, or NULL. */
     const char *dropped[TALLY_CHOICES_MOST];
     resume_state resume;

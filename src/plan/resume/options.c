@@ -225,7 +225,6 @@ static void keep_stored_strategy(settings *s, const json_t *description)
     const setting *given = tally_settings_winner(s, "strategy");
 
     if (!given || !tally_settings_stored(s, "trainer") ||
-
         !method_has_strategy(description, NULL,
                              tally_spec_member(&tally_strategy_family, given->value)))
         return;
@@ -361,14 +360,13 @@ tally_status resume_command(settings *s, const char *folder, const json_t *descr
     return TALLY_OK;
 }
 
-static tally_status keep_global_batch(settings *run, const json_t *description,
-                                      int ranks)
+static tally_status keep_global_batch(settings *s, const json_t *description, int ranks)
 {
     resumed_batch batch;
 
-    request_read_stored_batch(run, description, &batch);
-    TALLY_TRY(request_fit_stored_batch(run, &batch, ranks, run));
-    return plan_resolve(run);
+    request_read_stored_batch(s, description, &batch);
+    TALLY_TRY(request_fit_stored_batch(s, &batch, ranks, s));
+    return plan_resolve(s);
 }
 
 /* The stored options that no longer hold if a program no longer sets a flag. */
@@ -381,7 +379,7 @@ static const struct dependents {
     {"aggregate", "exchange"                                              },
 };
 
-tally_status request_resume_program(settings *run, const char *folder,
+tally_status request_resume_program(settings *s, const char *folder,
                                     const json_t *description, int ranks)
 {
     json_auto_t *kept = json_deep_copy(description);
@@ -393,7 +391,7 @@ tally_status request_resume_program(settings *run, const char *folder,
     json_object_foreach(stored, name, value)
     {
         /* The derived keys of these options shape the checkpoint. */
-        if (tally_settings_given(run, name) ||
+        if (tally_settings_given(s, name) ||
             (strchr(name, '.') &&
              tally_config_field_is_of(name, "data model adapter trainer")))
             continue;
@@ -402,24 +400,24 @@ tally_status request_resume_program(settings *run, const char *folder,
     }
     for (size_t i = 0; i < sizeof dependents / sizeof *dependents; i++)
         if (json_object_get(stored, dependents[i].flag) &&
-            !tally_settings_given(run, dependents[i].flag))
+            !tally_settings_given(s, dependents[i].flag))
             method_forget(kept, dependents[i].options);
-    TALLY_TRY(apply_flags(run, folder, kept));
-    return keep_global_batch(run, description, ranks);
+    TALLY_TRY(apply_flags(s, folder, kept));
+    return keep_global_batch(s, description, ranks);
 }
 
 /* The supervisor of an elastic job may choose the threads for its present hosts. */
-tally_status request_continue(settings *run, const char *folder,
+tally_status request_continue(settings *request, const char *folder,
                               const json_t *description, int ranks)
 {
     json_auto_t *changed = json_pack("{s:n}", "threads");
 
     if (!changed) return TALLY_FAIL(MEMORY, "no memory for the options");
     if (stored_flags(description))
-        TALLY_TRY(keep_flags(run, stored_flags(description)));
+        TALLY_TRY(keep_flags(request, stored_flags(description)));
     TALLY_TRY(
-        load_options(run, folder, description, stored_flags(description), changed));
-    return keep_global_batch(run, description, ranks);
+        load_options(request, folder, description, stored_flags(description), changed));
+    return keep_global_batch(request, description, ranks);
 }
 
 bool request_overrides(const settings *request, const char *name)
@@ -455,15 +453,15 @@ void request_read_stored_batch(const settings *request, const json_t *descriptio
 
 tally_status request_fit_stored_batch(const settings *request,
                                       const resumed_batch *stored, int ranks,
-                                      settings *run)
+                                      settings *plan)
 {
     tally_config o = *request->resolved;
     const uint64_t servers = stored->replicas - stored->workers;
     char count[24], trainer[48];
 
     if (stored->replicas * stored->stages != (uint64_t)ranks) {
-        if (stored->has_derived_bucket) remove_settings(run, "bucket");
-        if (stored->has_derived_groups) remove_settings(run, "groups");
+        if (stored->has_derived_bucket) remove_settings(plan, "bucket");
+        if (stored->has_derived_groups) remove_settings(plan, "groups");
     }
     /* Dedicated servers keep their share of fewer ranks. */
     if (stored->has_chosen_servers && servers > 1 &&
@@ -472,14 +470,14 @@ tally_status request_fit_stored_batch(const settings *request,
                  tally_max(servers * (uint64_t)ranks / stored->replicas, 1));
         snprintf(trainer, sizeof trainer, "server:servers=%s", count);
         o.trainer = trainer;
-        TALLY_TRY(tally_settings_set(run, "trainer.servers", count));
+        TALLY_TRY(tally_settings_set(plan, "trainer.servers", count));
     }
     if (!tally_micro_batches_fit(stored, (uint64_t)ranks, &o)) return TALLY_OK;
     snprintf(count, sizeof count, "%" PRIu64, o.global_batch);
     if (o.global_batch != request->resolved->global_batch)
-        TALLY_TRY(tally_settings_set(run, "global_batch", count));
+        TALLY_TRY(tally_settings_set(plan, "global_batch", count));
     snprintf(count, sizeof count, "%" PRIu64, o.batch);
-    TALLY_TRY(tally_settings_set(run, "batch", count));
+    TALLY_TRY(tally_settings_set(plan, "batch", count));
     snprintf(count, sizeof count, "%" PRIu64, o.accumulate);
-    return tally_settings_set(run, "accumulate", count);
+    return tally_settings_set(plan, "accumulate", count);
 }

@@ -18,12 +18,12 @@ tally_status resume_command(settings *request, const char *folder,
 
 /* The same for a rank's run that was handed a new request, and then finds that this very request
  * has already begun: none of its flags overrides a stored option. */
-tally_status request_continue(settings *run, const char *folder,
+tally_status request_continue(settings *s, const char *folder,
                               const json_t *description, int ranks);
 
 /* resume_command for a program, whose settings are complete: what it no longer sets is derived
  * again, as is what followed from a method that it changes. */
-tally_status request_resume_program(settings *run, const char *folder,
+tally_status request_resume_program(settings *s, const char *folder,
                                     const json_t *description, int ranks);
 
 /* Whether a flag of a resumed request overrides that option. */
@@ -36,6 +36,6 @@ void request_read_stored_batch(const settings *request, const json_t *descriptio
 /* After request_hand_over: a resumed run keeps its global batch size on so many ranks. */
 tally_status request_fit_stored_batch(const settings *request,
                                       const resumed_batch *stored, int ranks,
-                                      settings *run);
+                                      settings *plan);
 
 #endif

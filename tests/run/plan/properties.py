@@ -40,7 +40,8 @@ def restatements(options, rng):
     yield from ((name, options[name]) for name in PLANNED if name in options)
     if "rule" in options:
         yield "rule", options["rule"].split(":")[0]
-    yield from rng.sample([item for item in options.items() if item[0] not in PLANNED], 2)
+    # A given loss also says that a label is no count.
+    yield from rng.sample([item for item in options.items() if item[0] not in (*PLANNED, "loss")], 2)
     if dict(keys).get("trainer.groups", "0") != "0" or dict(keys).get("trainer.bits") == "2":
         keys = [key for key in keys if key[0] != "trainer.quantize"]  # a given one keeps the layout and bits of 0.7
     yield from rng.sample([key for key in keys if key[0] != "model.sync"], 5)  # which stands for --batch-norm
