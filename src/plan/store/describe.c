@@ -23,6 +23,9 @@ static bool is_open(const settings *s, const settings *plan, const char *name,
     if (tally_config_field_is_of(name, "model")) return c->implied_by;
     if (tally_config_field_is_of(name, "balance patience"))
         return searches(s) && !has_chosen;
+    /* A pipeline has divided a given batch between these two already. */
+    if (tally_config_field_is_of(name, "accumulate") && s->resolved->pipeline > 1)
+        return !plan_is_given(s, "batch") || s->resolved->global_batch;
     /* With given keys these stay one line, so that a key can be edited there. */
     if (tally_config_field_is_of(name, "trainer consistency") && c->given) return false;
     if (tally_config_field_is_of(name, "trainer consistency mix outer exchange codec"))
