@@ -92,7 +92,8 @@ class Row:
     def __init__(self, name, value):
         self.words, self.name, self.results = {name: value}, f"{name}={value}", {}
         self.plan = self._plan({**LAYERS, "steps": 10 ** 6})
-        provides = in_c([("provides", {**self.words, "trainer": self.plan["trainer"]})])[0].split()
+        components = {**self.words, "trainer": self.plan["trainer"], "compression": self.plan.get("codec", "fp32")}
+        provides = in_c([("provides", components)])[0].split()
         self.has_server = "server_ranks" in provides
         self.bytes_tolerance = VARYING_BYTES_TOLERANCE if self.has_server or "variable_size" in provides else BYTES_TOLERANCE
         self.takes_gradients = ("synchronous" in provides or self.has_server) and "automatic_strategy" not in provides
