@@ -101,6 +101,14 @@ holds "auto['idle_ranks'] > 0 and seconds > 1.15 * $first"
 train "${late[@]}" --attack straggler:ranks=1-4,factor=2
 holds "seconds < 1.1 * $first"
 
+# Rank 0 stays even if it is slow, and then only serves.
+wide=(--data "synthetic:features=100,classes=5,train=20000" --model mlp:hidden=128x64 --epochs 8 --precision float
+    --strategy async)
+train "${wide[@]}" --comm sim:ranks=8,speeds=1x1x1x1x0.1x0.1x0.1x0.1
+first=$(seconds)
+train "${wide[@]}" --comm sim:ranks=8,speeds=0.1x0.1x0.1x0.1x1x1x1x1
+holds "seconds < 1.8 * $first and min(w['rank'] for w in workers) > 3"
+
 # ---- jitter ----
 
 # The few steps of a trial show frequent delays, but not rare ones.
