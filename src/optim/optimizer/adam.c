@@ -21,6 +21,7 @@ static const tally_option options[] = {
                  "added to the denominator for numerical stability"),
     TALLY_OPTION(REAL, tally_two_moments, l2, "0", "[0, inf)",
                  "L2 penalty, added to the gradient"),
+    TALLY_NU_OPTION,
     TALLY_END};
 
 const tally_rule_ops tally_rule_adam = {

@@ -27,6 +27,7 @@ static const tally_option options[] = {
        .range = "[0, inf)",
        .help =
          "L2 penalty that is added to the gradient, as in adam; default: 0, or derived for tables"},
+    TALLY_NU_OPTION,
     TALLY_EMBEDDING_RATE_OPTION(tally_two_moments),
     TALLY_OUTPUT_RATE_OPTIONS(tally_two_moments),
     TALLY_END

@@ -7,12 +7,18 @@
 
 typedef struct tally_two_moments {
     double beta1, beta2, epsilon;
+    double nu;    /* of adam and adamw; 0 or NAN: 1 */
     double l2;    /* coupled: added to the gradient */
     double decay; /* decoupled weight decay */
     double embedding_ratio,
         output_ratio; /* of adamw: see embedding_rate.h and output_rate.h */
     char *output;
 } tally_two_moments;
+
+#define TALLY_NU_OPTION                                                                \
+    TALLY_OPTION(REAL, tally_two_moments, nu, NULL, "(0, 1]",                          \
+                 "weight of the first moment in the update, as in QHAdam; the "        \
+                 "current gradient has the rest; default: 1")
 
 /* Slots "m" and "v", for an optimizer's table. */
 extern const tally_slot tally_two_moments_slots[];

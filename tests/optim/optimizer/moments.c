@@ -42,3 +42,20 @@ Test(moments, another_power_takes_part_of_the_size_away)
     cr_assert(epsilon_eq(dbl, one_weight_step(&x, 0.1, 16), 1 - 0.1 * 4, 1e-6));
     one_weight_close(&x);
 }
+
+/* The gradients 1 and -1 give the corrected moments m = 1, -1/3 and v = 1, 1. */
+Test(moments, nu_mixes_the_first_moment_with_the_gradient)
+{
+    static const char *const specs[] = {"adam:beta1=0.5,nu=0.75",
+                                        "adamw:beta1=0.5,nu=0.75,decay=0"};
+
+    for (size_t i = 0; i < sizeof specs / sizeof *specs; i++) {
+        one_weight x;
+
+        one_weight_open(&x, specs[i], 0);
+        cr_assert(epsilon_eq(dbl, one_weight_step(&x, 0.1, 1), -0.1, 1e-6));
+        cr_assert(epsilon_eq(dbl, one_weight_step(&x, 0.1, -1),
+                             -0.1 + 0.1 * (0.75 / 3 + 0.25), 1e-6));
+        one_weight_close(&x);
+    }
+}
