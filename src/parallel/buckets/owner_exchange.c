@@ -414,7 +414,7 @@ static tally_status open_compression(tally_exchange *x, owners *o, const gather 
             "exchange gather: form=owner needs a compressor whose messages have a fixed size");
     tally_codec_allow_nearest(&o->update_codec);
     o->slots[MOMENTUM] = (tally_slot){"momentum", TALLY_PRIVATE, TALLY_EACH_WEIGHT};
-    if (gather_choose_memory(g, &o->gradient_codec) == ERROR)
+    if (gather_choose_memory(g, &o->gradient_codec) != NONE)
         o->slots[RESIDUAL] = (tally_slot){"residual", TALLY_PRIVATE, TALLY_EACH_WEIGHT};
     TALLY_TRY(tally_state_open(&x->state, o->slots, x->layout));
     if (o->slots[RESIDUAL].name) o->error = x->state.at[RESIDUAL];

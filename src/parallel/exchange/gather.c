@@ -23,6 +23,8 @@
  *              arXiv:1712.01887, Algorithm 2 (momentum correction, factor masking); for
  *              --rule sgd
  *     auto     error for biased codecs
+ *     gradient error with rate = 1.  Adam divides by the size of what it receives, so a
+ *              residual that grows as the rate falls would only displace new gradients.
  *
  *     decay=b      p = g + b e: old residuals fade.  Sarfi et al., SparseLoCo, 2025,
  *                  arXiv:2508.15706
@@ -67,8 +69,9 @@ static const tally_option options[] = {
         CHOICE, gather, back, "full", "full|coded|auto|unbiased",
         "replies of shard owners: full precision; compressed like the messages; "
         "compressed to suit the sum, as a new run does; or that without error feedback"),
-    TALLY_OPTION(CHOICE, gather, memory, "auto", "none|error|dgc|auto",
-                 "error feedback: how the compression residual is kept"),
+    TALLY_OPTION(
+        CHOICE, gather, memory, "auto", "none|error|dgc|auto|gradient",
+        "error feedback: how the compression residual is kept; gradient is error without scaling by the learning rate, for Adam"),
     TALLY_OPTION(REAL, gather, beta, "0.9", "[0, 1)",
                  "momentum applied before compression, for memory=dgc"),
     TALLY_OPTION(REAL, gather, decay, NULL, "(0, 1]",
@@ -152,7 +155,7 @@ static tally_status start(tally_exchange *x, size_t k, uint64_t step, tally_view
     const bool may_be_restored = !p->v || step != p->step + 1;
 
     p->step = step;
-    p->rate = x->rate > 0 ? x->rate : 1;
+    p->rate = x->rate > 0 && o->memory != GRADIENT ? x->rate : 1;
     p->up_codec = step < g->warmup ? &o->plain : &o->codec;
     p->back_codec = step < g->warmup ? &o->plain : &o->back;
     p->v = v.values + p->s.first;
@@ -200,7 +203,7 @@ static const char declaration[] = EXCHANGE_LEVELS_DECLARATION
     "if !memory=dgc bucket=1 provides row_exchange\n"
     "if memory=none provides no_feedback\n"
     "if memory=dgc provides momentum_correction\n"
-    "if memory=auto|error|dgc uses decay\n"
+    "if memory=auto|error|dgc|gradient uses decay\n"
     "if form=owner provides matrix_owners\n"
     "if form=owner needs muon_matrices synchronous: with form=owner, each rank computes Muon's update of some matrices\n"
     "if form=owner codec needs low_distortion: form=owner takes bf16, fp16 or qsgd:norm=inf\n"

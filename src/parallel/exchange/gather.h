@@ -20,7 +20,7 @@ enum { SHARDED, ALL, SUM, AUTO_FORM, OWNER };
 
 enum { FULL, CODED, AUTO_BACK, UNBIASED };
 
-enum { NONE, ERROR, DGC, AUTO_MEMORY };
+enum { NONE, ERROR, DGC, AUTO_MEMORY, GRADIENT };
 
 /* One bucket in progress. */
 typedef struct gather_bucket {
