@@ -219,9 +219,6 @@ static void check_shards(const tally_run *run)
     else if (has(run, "worker_steps"))
         warn(run, "a server weights local steps equally and not by the size of a shard",
              "use --strategy diloco");
-    else if (is_skewed && has(run, "coarse_messages") && !has(run, "scaled_signs"))
-        warn(run, "compression errors are large on shards with different classes",
-             "use --compression bf16, or --strategy powersgd");
 }
 
 /* A sample that outweighs a whole batch makes an outlier of its gradient. */
