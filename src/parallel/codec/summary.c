@@ -25,6 +25,7 @@ codec_summary codec_summarize(const char *spec)
         !tally_provides(&k.ops->about, NULL, "per_tensor_messages")) {
         s.distortion = k.ops->distortion(&k, VALUES);
         s.bytes = tally_codec_bound(&k, VALUES) / VALUES;
+        s.is_sparse = tally_codec_bound(&k, VALUES) < VALUES / 8;
         s.is_lossless = s.distortion <= max_rounding_error;
         s.is_biased = k.biased;
     }

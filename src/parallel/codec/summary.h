@@ -9,6 +9,7 @@
 typedef struct codec_summary {
     double distortion; /* the bound of tally/codec.h; INFINITY: there is none */
     size_t bytes;      /* per value, rounded down */
+    bool is_sparse;    /* less than a bit per value */
     bool is_lossless;  /* up to the rounding of a float */
     bool is_biased;
 } codec_summary;

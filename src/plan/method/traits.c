@@ -196,6 +196,10 @@ static void of_distortion(parts *p, const tally_codec_ops *ops)
         "provides high_distortion");
     add(p, !is_low && !c.is_lossless, "provides coarse_messages");
     add(p, !is_low && !c.is_lossless && c.is_biased, "provides biased_messages");
+    add(p,
+        !c.is_lossless && c.is_biased &&
+            (c.is_sparse || tally_provides(&ops->about, p->keys, "largest_values")),
+        "provides sparse_messages");
 }
 
 static void of_codec(parts *p, const void *member)

@@ -274,6 +274,21 @@ static void scale_epochs(sizes *z)
         set(&z->epochs, scaled, "x %.2g for this optimizer", scaled / epochs);
 }
 
+/* A table, sparse features and trained weights would overfit in more epochs. */
+static void add_epochs_for_method(sizes *z)
+{
+    const recipe *r = z->recipe;
+    const batch_correction method = recipe_correct_batch(r);
+    const double epochs = z->epochs.value;
+    const double needed =
+        fmin(ceil(epochs * method.min_steps / count_steps(z)), MAX_EPOCHS);
+
+    if (method.adds_epochs && needed > epochs && !plan_is_tabular(r) &&
+        !sparse_applies(r) && !r->has[CAP_pretrained_weights] &&
+        !r->settings->resolved->start)
+        set(&z->epochs, needed, "x %.2g, since %s", needed / epochs, method.reason);
+}
+
 /* ---- a given global batch size ---- */
 
 /* --global-batch-size decides the batch size per rank, or with that the accumulation. */
@@ -358,6 +373,7 @@ static void derive(sizes *z)
     if (scaling_applies(z->recipe) && !(z->given_steps > 0)) {
         set_large_batch(z);
         scale_epochs(z);
+        add_epochs_for_method(z);
     } else {
         set_batch(z);
         limit_batch(z, NEEDED_STEPS);

@@ -194,6 +194,7 @@ typedef struct batch_correction {
     double share;       /* 0: each update has the batch of one worker */
     const char *reason; /* NULL: the method has no correction */
     double min_steps;   /* that the batch size must leave; 0: as many as all-reduce's */
+    bool adds_epochs;   /* if no batch size leaves them */
 } batch_correction;
 
 batch_correction recipe_correct_batch(const recipe *r);

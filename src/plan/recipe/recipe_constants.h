@@ -227,7 +227,7 @@ static const double FEEDBACK_MAX_WIDTH = 64;
 /* At that share a transformer's hidden layers outgrow its embeddings, and it stays at the unigram loss
  * for long.  It keeps SIGN_SHARE, and its embeddings get this multiple. */
 static const double FEEDBACK_EMBEDDING_RATIO = 3;
-/* Muon and fine-tuning have rates of their own for signs, which error feedback raises by this factor. */
+/* Muon, fine-tuning and scaled signs have rates of their own, which error feedback raises by this factor. */
 static const double FEEDBACK_RATE_FACTOR = 1.5;
 
 /* ---- compressors ---- */
@@ -237,14 +237,16 @@ static const double FEEDBACK_RATE_FACTOR = 1.5;
 static const double SPARSE_DENSITY = 0.1, SPARSE_BATCH_SHARE = 0.5, SPARSE_SENDS = 5;
 /* A scale for so many signs adds a quarter to their bytes. */
 static const double SIGNS_PER_SCALE = 128;
-/* Error feedback delays a gradient as momentum does, so the optimizer keeps little of its own. */
+/* Error feedback delays a gradient, so Adam extrapolates its first moment by so many steps. */
+static const double FEEDBACK_LEAD = 3;
+/* Another optimizer, or one whose compressor may delay a gradient far longer, keeps little momentum. */
 static const double FEEDBACK_MOMENTUM = 0.2;
 /* With fewer workers, a worker's share of the gradient often exceeds a fixed magnitude.  Its residual
  * then grows, and the weights overshoot. */
 static const double UNSATURATED_WORKERS = 4;
 /* As under the vote, a new transformer stays at the unigram loss unless its embeddings outpace its
- * hidden layers.  These are shares of all-reduce's learning rate. */
-static const double COMPRESSED_HIDDEN_SHARE = 0.5, EMBEDDING_SHARE = 1.5;
+ * hidden layers by FEEDBACK_EMBEDDING_RATIO.  With a long delay they get this share of all-reduce's rate. */
+static const double EMBEDDING_SHARE = 1.5;
 
 /* ---- gradient buckets ---- */
 

@@ -23,6 +23,7 @@ static const char *const by_hand[] = {
     "fp16:scale=1024",
     "two_mean:block=1",
     "two_mean:block=100",
+    "two_mean:block=100,scale=norm",
     "two_bit:threshold=0.01",
     "ternary:clip=0",
     "ternary:clip=0,block=7",

@@ -34,3 +34,14 @@ Test(two_mean, refuses_a_mean_on_the_wrong_side)
     memcpy(&message[1], mean, sizeof mean);
     expect_fail(pass_back("two_mean", message, 16, 1), FORMAT, "scale 0 is -1");
 }
+
+Test(two_mean, scale_norm_sends_the_root_mean_square_of_each_side)
+{
+    const tally_real v[] = {1, -2, 7, -14}, expected[] = {5, -10, 5, -10};
+    tally_real back[4];
+    uint64_t message[PASS_MOST];
+
+    pass("two_mean:scale=norm", 0, v, 4, message, back);
+    for (size_t i = 0; i < 4; i++)
+        cr_assert(eq(dbl, (double)back[i], (double)expected[i]), "value %zu", i);
+}

@@ -62,10 +62,11 @@ resolves 32 "batch-size=8" --data digits --model 'file:lines=dense out=16;batch_
 # ---- large batches ----
 
 resolves 4 "epochs=15" "${mlp[@]}" --batch-size 50
-resolves 4 "batch-size=8 epochs=10 optimizer=adamw:beta1=0.2,.*" "${mlp[@]}" --compression topk
-resolves 4 "batch-size=24 optimizer=adamw:beta1=0.2,.* compression=sign:block=128,.*" "${mlp[@]}" --compression sign
+resolves 4 "batch-size=8 epochs=12 optimizer=adamw:beta1=0.9,.*nu=0.7 exchange=.*memory=gradient.*" "${mlp[@]}" --compression topk
+resolves 4 "batch-size=24 optimizer=adamw:beta1=0.9,.*nu=0.7 compression=sign:block=128,scale=norm" "${mlp[@]}" --compression sign
+resolves 4 "optimizer=adamw:beta1=0.2,.*decay=0.01 exchange=.*memory=auto.*" "${mlp[@]}" --compression sign:scale=mean
 resolves 4 "optimizer=sgd.* compression=sign:block=4096,.*" "${mlp[@]}" --compression sign --lr 0.1
-resolves 8 "optimizer=adamw:beta1=0.2,.* lr=0.025" --data digits --compression topk --lr 0.025
+resolves 8 "optimizer=adamw:.*nu=.* lr=0.025" --data digits --compression topk --lr 0.025
 resolves 4 "optimizer=adamw:beta1=0,.*" "${mlp[@]}" --compression topk --exchange.memory dgc
 resolves 4 "batch-size=24 optimizer=adamw.* lr=0.028" "${mlp[@]}" --mix gossip
 resolves 4 "optimizer=momentum.* schedule=constant" "${mlp[@]}" --mix gossip --lr 0.05

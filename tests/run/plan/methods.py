@@ -152,7 +152,7 @@ class Methods(unittest.TestCase):
             line = re.search("(?m)^recipe: .*", train(f"{MLP} --epochs 1 --hosts 4 {flags}")["said"])[0]
             return line.partition("; unlike all-reduce, ")[2]
 
-        self.assertEqual(differences("--compression sign"), "--optimizer.beta1 0.2 (0.9)")
+        self.assertEqual(differences("--compression sign"), "--optimizer.beta1 0.95 (0.9), --optimizer.nu 0.85 (unset)")
         self.assertRegex(differences("--strategy vote"), r"^--optimizer signum \(adamw\), --lr [\d.]+ \(0.02\)$")
         for flags in "", "--compression topk:k=1", "--attack straggler:ranks=1", "--compression sign --optimizer.beta1 0.5":
             self.assertEqual(differences(flags), "", flags)
