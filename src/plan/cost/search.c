@@ -79,19 +79,20 @@ static int min_hosts(const auto_conditions *c)
     return c->base == AUTO_SERVER ? 2 : 1;
 }
 
+/* Dedicated servers count as replicas, so that they do not allow longer rounds on the same hosts. */
 static bool loses_too_much(const auto_conditions *c, const auto_plan *p,
                            const tally_config *o)
 {
     const auto_method *m = &auto_methods[p->method];
-    const int replicas = (int)tally_count_workers(
-        o->trainer, o->consistency, (uint64_t)auto_network_on(c, p->hosts).ranks);
-    const double steps = auto_count_steps(c, o, replicas);
+    const int ranks = auto_network_on(c, p->hosts).ranks;
+    const double steps = auto_count_steps(
+        c, o, (int)tally_count_workers(o->trainer, o->consistency, (uint64_t)ranks));
 
     if (p->method >= AUTO_SERVER && !m->is_local) return false;
     if (p->method >= AUTO_SERVER && o->batch * o->accumulate < RECIPE_SMALL_BATCH)
         return true;
     if (c->may_drop_hosts && !auto_may_extend(c, p))
-        return auto_step_factor(m, replicas, p->rounds, steps) > max_untaken_factor;
+        return auto_step_factor(m, ranks, p->rounds, steps) > max_untaken_factor;
     return auto_step_factor(m, 4, p->rounds, steps) > max_factor;
 }
 
