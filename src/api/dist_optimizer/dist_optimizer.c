@@ -15,7 +15,6 @@
 #include "plan/plan.h"
 #include "plan/request/names.h"
 #include "plan/request/settings.h"
-#include "run/accounting.h"
 #include "run/auto/auto.h"
 #include "run/config/config.h"
 #include "run/internals.h"
@@ -222,16 +221,6 @@ tally_status tally_dist_optimizer_open(tally_dist_optimizer *o, tally_comm *comm
 }
 
 /* ---- steps and the end ---- */
-
-tally_status dist_log_step(const tally_run *run)
-{
-    const uint64_t every = run->options->log_every;
-
-    if (!run->metrics || (every && run->step % every != 0)) return TALLY_OK;
-    const job_counters counters = job_counters_of(run);
-
-    return job_counters_log(&counters);
-}
 
 static tally_status check_running(tally_dist_optimizer *o)
 {

@@ -1,6 +1,7 @@
-/* gradient.c — hands the program's gradient to the trainer. */
+/* gradient.c — what both drivers do in a step: hand the program's gradient to the trainer, and log. */
 
 #include "api/dist_optimizer/dist_optimizer.h"
+#include "run/accounting.h"
 
 #include <string.h>
 
@@ -16,4 +17,14 @@ tally_status dist_copy_gradient(const tally_dist_optimizer *o, double factor,
         g[i] = scale * from[i];
     score->count++;
     return listener.ready ? listener.ready(listener.context, all) : TALLY_OK;
+}
+
+tally_status dist_log_step(const tally_run *run)
+{
+    const uint64_t every = run->options->log_every;
+
+    if (!run->metrics || (every && run->step % every != 0)) return TALLY_OK;
+    const job_counters counters = job_counters_of(run);
+
+    return job_counters_log(&counters);
 }
