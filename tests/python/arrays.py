@@ -58,7 +58,7 @@ expect("mean of integers", lambda: tally.all_reduce(np.ones(2, int), "mean"))
 expect("there is no rank", lambda: tally.broadcast(np.ones(2), size))
 with contextlib.closing(tally.Exchange({"w": (2,)}, compression="topk", compression__k=0.5, exchange__levels=1)) as spelled:
     assert b"k=0.5" in spelled.state() and b"levels=1" in spelled.state()
-expect("rule is up to the program", lambda: tally.Exchange({"w": (2,)}, rule="adam"))
+expect("optimizer is up to the program", lambda: tally.Exchange({"w": (2,)}, rule="adam"))
 expect("the exchange has 2", lambda: tally.Exchange({"w": (2,)}).mean([np.ones(3)]))
 expect("has no ranks", lambda: tally.Comm(3))
 print("arrays are fine")

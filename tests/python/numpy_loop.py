@@ -102,12 +102,20 @@ def test_a_vote_and_a_robust_aggregate_take_signum():
 
 def test_resumes_bit_for_bit():
     methods = [{"strategy": name} for name in ("vote", "powersgd", "diloco", "sparseloco")]
-    methods += [{"compression": "topk:k=0.1"}, {"mix": "gossip"}] + [{"strategy": "async"}] * (SIZE == 1)
+    methods += [{"compression": "topk:k=0.1"}, {"mix": "gossip"}, {"aggregate": "median"}] + [{"strategy": "async"}] * (SIZE == 1)
     for options in methods:
         whole = train(tally.DistOptimizer(tree(0), **options), range(3))
         state = whole.state()
         expected = train(whole, range(3, 6)).finish()
         assert expected["layer"]["w"].any(), options
+        assert_equal(train(tally.DistOptimizer(tree(9), state=state, **options), range(3, 6)).finish(), expected)
+
+
+def test_a_state_brings_its_optimizer():
+    for options in {"exchange": "vote"}, {"aggregate": "median"}:
+        whole = train(tally.DistOptimizer(tree(0), optimizer="adamw", **options), range(3))
+        state = whole.state()
+        expected = train(whole, range(3, 6)).finish()
         assert_equal(train(tally.DistOptimizer(tree(9), state=state, **options), range(3, 6)).finish(), expected)
 
 
