@@ -184,6 +184,21 @@ def test_the_default_server_leaves_an_optimizer_on_the_ranks_only_if_it_must():
         assert bool(optimizer.state) == stays, (make, cycles)
 
 
+def test_the_default_server_keeps_unused_parameters_and_refuses_later_changes():
+    both = nn.ModuleList([net(), net(1)])
+    optimizer = tally.ParameterServer(torch.optim.Adam(both.parameters(), .01, weight_decay=1e-4), both)
+    train(both[0], optimizer, range(4))
+    optimizer.close()
+    assert torch.equal(weights(both[1]), weights(net(1)))
+    model = net()
+    optimizer = tally.ParameterServer(torch.optim.Adam([{"params": model[k].parameters()} for k in (0, 2)]), model)
+    train(model, optimizer, range(1))
+    optimizer.param_groups[1]["lr"] /= 2
+    with raises("pass staleness="):
+        optimizer.step()
+    optimizer.close()
+
+
 def test_a_strategy_is_the_wrapper_of_its_name():
     results = []
     for wrap in (lambda *pair: tally.DiLoCo(*pair, 3, mix__last="average"),
@@ -245,6 +260,12 @@ def test_strategy_misuse():
     optimizer = tally.LocalSGD(sgd(model), model)
     with raises("state_dict()"):
         copy.deepcopy(optimizer)
+    with raises("this strategy sets it"):
+        tally.LocalSGD(sgd(model), model, rule="adamw")
+    synchronous = tally.DistributedOptimizer(sgd(other := net()), other)
+    with raises("have different weights"):
+        synchronous.load_state_dict(optimizer.state_dict())
+    synchronous.close()
     with raises("already distributed"):
         tally.DistributedOptimizer(optimizer, model)
     train(model, optimizer, range(1 + RANK))

@@ -58,6 +58,11 @@ class FlatParameters(FlatWeights):
         """Whether this object or its communicator was closed."""
         return self._closed or self._comm.handle is None
 
+    @property
+    def resumes(self) -> bool:
+        """Whether a loaded state awaits :meth:`start`."""
+        return self._state is not None
+
     def reset_trackers(self) -> None:
         """Records that the gradients were used or cleared."""
         for tracker in self.trackers:
@@ -91,7 +96,7 @@ class FlatParameters(FlatWeights):
         self.read()
         if self.trainer:
             return
-        resumes = self._state is not None
+        resumes = self.resumes
         if not compare(self._comm, "the first step()", bytes([resumes])).same:
             raise TallyError("load_state_dict() was called on some ranks but not on all")
         own = self.weights.clone()

@@ -169,6 +169,9 @@ class _Distributed(Wrapper):
     def load_state_dict(self, state_dict: dict[str, Any]) -> None:
         """Loads a state.  That of another rank, of another number of ranks or of a plain optimizer
         loads too, and clears the error feedback."""
+        if "weights" in (state_dict.get("tally") or ()):
+            raise TallyError("this state is of local steps or a parameter server, whose ranks have different weights: pass that "
+                             "strategy, or load one model on all ranks and delete the state's key 'tally'")
         self._load_shared_state_dict(state_dict)
         if not self.closed:  # stored residuals without a rate of their own are multiples of this one
             self._reducer.load_state_dict(state_dict.get("tally"), float(self.param_groups[0].get("lr") or 0.0))

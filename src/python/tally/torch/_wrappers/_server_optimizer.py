@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 import torch
@@ -64,3 +65,9 @@ def choose(optimizer: torch.optim.Optimizer) -> LibraryOptimizer:
         if not (any(optimizer.state.values()) or has_step_hooks(optimizer) or common_value(optimizer, "max_momentum")):
             return translate(optimizer)
     return APPLIES_UPDATES
+
+
+def decays_unused(optimizer: LibraryOptimizer, trained: Sequence[torch.Tensor]) -> bool:
+    """Returns whether the servers would shrink a parameter that the backward pass has not reached, and that PyTorch skips."""
+    unused = {parameter for parameter in trained if parameter.grad is None}
+    return len(unused) < len(trained) and not unused.isdisjoint(optimizer.decayed or ())
