@@ -94,11 +94,12 @@ def check_step_count() -> None:
 
 
 def check_given_values() -> None:
+    derived = float(begin(f"{HOSTS} --optimizer momentum")["options"]["rate"])
     whole = begin(f"{HOSTS} --optimizer adam --lr 0.003")
     same = train(f"{copy()} {HOSTS} --optimizer adamw:decay=0")
     assert same["final_weights_xxh3"] == whole["final_weights_xxh3"] and "so does all state" in same["said"]
     for change, rule, rate in (("--optimizer lion", "lion", 0.003), ("--strategy async", "adam", 0.003),
-                               ("--optimizer momentum", "momentum", 0.1), ("--optimizer sgd --lr 0.003", "sgd", 0.003)):
+                               ("--optimizer momentum", "momentum", derived), ("--optimizer sgd --lr 0.003", "sgd", 0.003)):
         options = train(f"{copy()} {HOSTS} {change}")["options"]
         assert (options["rule"].split(":")[0], float(options["rate"])) == (rule, rate), (change, options)
 

@@ -86,7 +86,7 @@ defaults '"batch":"8"' --comm sim:ranks=4
 defaults '"rule":"adamw:[^"]*decay=0.5,[^"]*".*"rate":"0.002"' --weight-decay 0.5 --lr 0.002
 defaults '"rule":"adamw:[^"]*decay=0.01"' --model softmax
 defaults '"rule":"momentum:[^"]*","schedule":"constant"' --model softmax --lr 0.3
-defaults '"rule":"momentum:.*"rate":"0.01"' --rule.beta 0.8
+defaults '"rule":"momentum:.*"schedule":"cosine.*"rate":"0.2"' --rule.beta 0.8
 defaults '"rule":"sgd:' --estimator svrg
 
 # Pictures: the images alone, or a source with labels that count for nothing.

@@ -79,7 +79,7 @@ expect 0 "no weight has changed in 3 steps" train "${silent[@]}" --steps 3
 expect 7 "no weight has changed" train "${silent[@]}" --steps 20 --strategy async
 expect 0 "learned little or nothing" train "${tiny[@]}" --steps 60 --lr 1e-7
 expect 0 "learned little or nothing" train --model mlp:hidden=16 --batch-size 8 --steps 200 --lr 50
-expect 7 "no weight has changed" train "${tiny[@]}" --steps 60 --comm sim:ranks=7 --aggregate median --compression topk
+expect 7 "no weight has changed" train "${tiny[@]}" --lr 0.1 --steps 60 --comm sim:ranks=7 --aggregate median --compression topk
 expect 7 "test loss is not finite" train --model mlp:hidden=8x8x8 --optimizer sgd --steps 1 --lr 1e30
 
 # ---- the saved model against a trivial one, at any length ----
