@@ -94,7 +94,7 @@ def check_step_count() -> None:
 
 
 def check_given_values() -> None:
-    derived = float(begin(f"{HOSTS} --optimizer momentum")["options"]["rate"])
+    derived = float(begin(f"{HOSTS} --optimizer momentum --schedule constant")["options"]["rate"])
     whole = begin(f"{HOSTS} --optimizer adam --lr 0.003")
     same = train(f"{copy()} {HOSTS} --optimizer adamw:decay=0")
     assert same["final_weights_xxh3"] == whole["final_weights_xxh3"] and "so does all state" in same["said"]
