@@ -253,6 +253,10 @@ static void set_large_batch(sizes *z)
         z->batch.value < min_voter_batch(z, critical))
         set(&z->batch, min_voter_batch(z, critical),
             "raised so that each voter sees the rare classes");
+    if (can_resize_batch(z) && r->has[CAP_selects_one_vector] &&
+        r->has[CAP_gradient_steps] && z->batch.value < plan_default_batch(r))
+        set(&z->batch, plan_default_batch(r),
+            "raised, since an update has the gradient of one worker");
     const double useful =
         fmax(MAX_USEFUL_GROWTH * critical, SAFE_GROWTH * plan_default_batch(r));
 

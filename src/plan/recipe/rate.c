@@ -120,6 +120,10 @@ static void set_own_rate(recipe *r)
 {
     const double declared = plan_declared_rate(plan_choice(r, "rule")->member);
 
+    if (r->has[CAP_gradient_steps] && r->has[CAP_selects_one_vector]) {
+        recipe_set_rate(r, declared, "%g for the gradient of one worker", declared);
+        return;
+    }
     if (r->has[CAP_gradient_steps])
         recipe_set_rate(r, 1, "1 for a clipped gradient");
     else
