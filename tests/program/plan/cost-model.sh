@@ -40,7 +40,7 @@ RUN = f"{MLP} --recipe manual --precision float --batch-size 1 --lr 1e-4 --steps
 rows = predict(f"{MLP} --recipe manual --precision float --compression topk")
 for name in ("allreduce", "vote", "powersgd", "diloco"):
     compare(rows[name], f"{RUN} --strategy {name}")
-compare(rows["sparseloco"], f"{RUN} --strategy sparseloco", 0.15)  # its messages vary in length
+compare(rows["sparseloco"], f"{RUN} --strategy sparseloco --mix.last outer", 0.15)  # its messages vary in length; no final flush
 compare(rows["gather"], f"{RUN} --compression topk")
 DERIVED = f"{MLP} --batch-size 1 --steps 240"
 compare(predict(f"{DERIVED} --trainer server")["server, asynchronous"], f"{DERIVED} --trainer server --trainer.nap 0.02")
