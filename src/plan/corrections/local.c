@@ -18,7 +18,7 @@ static bool is_gossip(const recipe *r)
            plan_choice(r, "groups")->read;
 }
 
-/* Groups have one size.  An edge list and an attack name ranks. */
+/* Groups have one size.  An edge list names ranks, and so does an attack on the messages. */
 void gossip_choose_groups(recipe *r)
 {
     const plan_facts *f = r->facts;
@@ -27,7 +27,8 @@ void gossip_choose_groups(recipe *r)
 
     if (!is_gossip(r) || size < 2 || f->ranks % size ||
         r->has[CAP_compares_gradients] || plan_promises_equal_bits(r) ||
-        recipe_uses(r, "mix.file attack pipeline"))
+        r->has[CAP_false_gradients] || r->has[CAP_corrupt_messages] ||
+        recipe_uses(r, "mix.file pipeline"))
         return;
     recipe_set_count(r, "groups", (double)f->ranks / size,
                      "the ranks of a host average first");

@@ -354,7 +354,7 @@ static const option_terms terms[] = {
     {"mix",            TALLY_UNREAD_FAILS, of_mix, METHOD("mix own outer")},
     {"outer",          TALLY_UNREAD_FAILS, of_outer, METHOD("outer")},
     {"groups",         TALLY_UNREAD_FAILS, NULL,
-     "rejects attack: attacks are made by ranks, not by groups", SHAPES("mix own exchange rule")},
+     "rejects false_gradients corrupt_messages: these attacks are made by ranks, not by groups", SHAPES("mix own exchange rule")},
     {"zero",           TALLY_UNREAD_FAILS, NULL,
      "needs synchronous\n"
      "rejects local_steps: each rank has its own optimizer state\n"

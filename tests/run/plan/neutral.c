@@ -160,11 +160,11 @@ Test(neutral, a_lossless_setting_of_a_compressor)
 Test(neutral, any_attack)
 {
     static const char *const methods[] = {
-        "--strategy allreduce",  "--strategy vote",
-        "--strategy powersgd",   "--strategy diloco",
-        "--strategy sparseloco", "--strategy async",
-        "--compression topk",    "--compression sign",
-        "--mix gossip",          "--strategy vote --optimizer muon"};
+        "--strategy allreduce",    "--strategy vote",
+        "--strategy powersgd",     "--strategy diloco",
+        "--strategy sparseloco",   "--strategy async",
+        "--compression topk",      "--compression sign",
+        "--mix gossip --groups 0", "--strategy vote --optimizer muon"};
     const tally_about *attack;
     char spec[TEXT_MAX];
 
@@ -176,6 +176,10 @@ Test(neutral, any_attack)
             accepted += expect_neutral(methods[m], "attack", spec, "attack");
         cr_expect(lt(int, 0, accepted), "%s", spec);
     }
+    /* A rank sends false weights only if it gossips itself, but it can delay a group. */
+    cr_expect(
+        eq(int, expect_neutral("--mix gossip", "attack", "straggler:ranks=1", "attack"),
+           2));
 }
 
 Test(neutral, any_form_of_counting_votes)
