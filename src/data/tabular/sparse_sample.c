@@ -12,6 +12,12 @@
 
 enum { SAMPLE_ROWS = 1024 };
 
+/* The sampled rows before `row`.  They do not depend on how the data is divided into units. */
+static size_t count_sampled(uint64_t row, uint64_t rows)
+{
+    return tally_divide_up(row * tally_min(SAMPLE_ROWS, rows), rows);
+}
+
 static tally_status sample_unit(void *context, size_t unit, void **workspace,
                                 tally_unit_writer *to)
 {
@@ -19,8 +25,8 @@ static tally_status sample_unit(void *context, size_t unit, void **workspace,
     const tally_store_index *index = tally_store_index_of(train->input.store);
     const tally_unit_info *u = &index->unit[index->first_own + unit];
     const size_t width = train->counts.indices + 1,
-                 wanted = tally_min(
-                     u->rows, tally_divide_up(SAMPLE_ROWS * u->rows, index->rows));
+                 before = count_sampled(u->first_row, index->rows),
+                 wanted = count_sampled(u->first_row + u->rows, index->rows) - before;
     TALLY_SCOPED double *rows = tally_allocate((1 + wanted) * width, sizeof *rows);
     size_t seen = 0, taken = 0;
     tally_cursor c = {0};
@@ -36,7 +42,9 @@ static tally_status sample_unit(void *context, size_t unit, void **workspace,
         for (c.row = 0; c.row < c.array[TALLY_RAGGED_LABELS].bytes / sizeof *label;
              c.row++) {
             const tally_span span = tally_ragged_row(&c);
-            const bool takes = seen++ * wanted >= taken * u->rows && taken < wanted;
+            const bool takes =
+                taken < wanted &&
+                count_sampled(u->first_row + ++seen, index->rows) > before + taken;
             double *row = takes ? rows + ++taken * width : NULL;
 
             for (size_t k = span.first; k < span.first + span.count; k++) {
@@ -83,7 +91,7 @@ tally_status tally_sparse_sample_draw(tally_sparse_sample *s,
     *s = (tally_sparse_sample){0};
     input.store = NULL;
     TALLY_TRY(tally_input_prepare(
-        &input, (tally_store_input){"sparse sample 1", sizeof(tally_real),
+        &input, (tally_store_input){"sparse sample 2", sizeof(tally_real),
                                     .build = sample_unit, .context = &train}));
     const tally_status status =
         merge_units(s, tally_store_index_of(input.store), train->counts.indices + 1);
