@@ -12,7 +12,7 @@ recipe="str([x['global_batch'], x['planned_steps']] + [x['options'][k] for k in 
 
 # ---- a rate changes only the rate ----
 for entry in allreduce:seed=1 topk:k=0.1 allreduce:optimizer=adamw bf16:trainer=server,recipe=manual; do
-    holds "len({x['lr'] for x in rows}) == 3 and len({str({**x['options'], 'rate': 0}) for x in rows}) == 1" \
+    holds "len({x['lr'] for x in rows}) == 3 and len({str({**x['options'], 'rate': 0, 'recipe': 0}) for x in rows}) == 1" \
         train "${sim[@]}" --rounds 1 --baseline none --compare $entry,$entry,lr=1e-5,$entry,lr=0.3
 done
 

@@ -34,25 +34,27 @@ static bool is_not_rate(const char *name)
     return strcmp(name, "rate") != 0;
 }
 
-/* All rows get the same --lr, which therefore does not select the fixed defaults of any. */
-static tally_status keep_recipe(settings *request)
+tally_status bench_keep_recipe(settings *request)
 {
     SCOPED_SETTINGS others = {0};
 
-    if (!tally_settings_given(request, "rate") ||
-        tally_settings_given(request, "recipe"))
-        return TALLY_OK;
     TALLY_TRY(tally_settings_copy(&others, request, is_not_rate));
     TALLY_TRY(plan_resolve(&others));
-    return others.mode != PLAN_FIXED ? tally_settings_set(request, "recipe", "derived")
-                                     : TALLY_OK;
+    if (others.mode != PLAN_FIXED)
+        return tally_settings_set(request, "recipe", "derived");
+    const tally_choice *rule = tally_selection_option(&others.selection, "rule");
+
+    /* A parameter server implies plain SGD only without a rate. */
+    return rule->implied_by == tally_selection_option(&others.selection, "trainer")
+               ? tally_settings_set(request, "rule", rule->value)
+               : TALLY_OK;
 }
 
 static tally_status resolve(bench_candidate *x, bool has_target)
 {
     settings *request = &x->given;
 
-    TALLY_TRY(keep_recipe(request));
+    if (tally_settings_given(request, "rate")) TALLY_TRY(bench_keep_recipe(request));
     TALLY_TRY(request_prepare(request));
     if (!has_target) TALLY_TRY(skip_growth(request));
     x->options = tally_config_json(request->resolved);

@@ -46,4 +46,7 @@ tally_status bench_candidate_start(const bench_candidate *x, tally_comm *c,
                                    uint64_t round, bench_extent *extent,
                                    tally_run *run);
 
+/* Lets a row keep the recipe that it has without --lr, whatever rate it gets. */
+tally_status bench_keep_recipe(settings *request);
+
 #endif

@@ -140,6 +140,7 @@ static tally_status adjust(bench_row *row, const bench_recipe *r)
         r && tally_trainer_spec_has(x->given.resolved->trainer, TALLY_STEPS_BY_RULE)
             ? copy_with_recipe(x, r, to)
             : tally_settings_copy(to, &x->given, NULL));
+    TALLY_TRY(bench_keep_recipe(to));
     return plan_resolve(to);
 }
 

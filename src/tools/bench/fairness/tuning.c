@@ -70,13 +70,9 @@ static tally_status vary_default(tune_plan *plan, const tally_run *run)
     return tune_settings_vary(plan, range);
 }
 
-/* A given value would otherwise turn off the recipe, and the optimizer that auto has chosen. */
+/* A given value would otherwise turn off the optimizer that auto has chosen. */
 static tally_status keep_choices(settings *request, const tally_run *run)
 {
-    const settings *s = run->config;
-
-    if (s->mode != PLAN_FIXED)
-        TALLY_TRY(tally_settings_set(request, "recipe", "derived"));
     if (!auto_is_requested(request) || tally_settings_given(request, "rule") ||
         !run->rule.ops)
         return TALLY_OK;
