@@ -1,17 +1,12 @@
 /* setting_check.c — checks one setting by itself, as it arrives: its name and its value. */
 
-#include "tally/probe.h"
-
 #include "base/option.h"
 #include "base/status.h"
 #include "base/text.h"
-#include "data/augment/augment.h"
 #include "data/holdout.h"
-#include "model/tuning/adapter.h"
 #include "plan/request/names.h"
 #include "plan/request/players.h"
 #include "plan/request/settings.h"
-#include "train/research/task/adversarial/adversary.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -19,33 +14,6 @@
 enum { NAME_MOST = TALLY_LABEL_MOST };
 
 static const char who[] = "tally train"; /* the prefix of errors in plain options */
-
-/* Whether several members of the family may be given at once, joined by +. */
-static bool adds_up(const tally_family *family)
-{
-    return family == &tally_augment_family || family == &tally_probe_family;
-}
-
-bool tally_spec_is_word(const tally_family *family, const char *spec)
-{
-    return (family == &tally_comm_family && strcmp(spec, "auto") == 0) ||
-           ((family == &tally_penalty_family || family == &tally_prox_family ||
-             family == &tally_clip_family || family == &tally_attack_family ||
-             adds_up(family) || family == &tally_adversary_family ||
-             family == &tally_adapter_family) &&
-            strcmp(spec, "none") == 0);
-}
-
-void tally_spec_take_member(const tally_family *family, const char **spec,
-                            char one[TALLY_SPEC_MOST])
-{
-    size_t length = strlen(*spec);
-    const char *next = NULL;
-
-    if (adds_up(family)) next = tally_augment_next(*spec, &length);
-    snprintf(one, TALLY_SPEC_MOST, "%.*s", (int)length, *spec);
-    *spec = next;
-}
 
 static tally_status check_member(const tally_family *family, const char *spec)
 {
@@ -62,7 +30,7 @@ static tally_status check_spec(const tally_family *family, const char *spec)
     char one[TALLY_SPEC_MOST];
 
     if (tally_spec_is_word(family, spec)) return TALLY_OK;
-    if (!adds_up(family)) return check_member(family, spec);
+    if (!tally_spec_may_join(family)) return check_member(family, spec);
     while (spec) {
         tally_spec_take_member(family, &spec, one);
         TALLY_TRY(check_member(family, one));

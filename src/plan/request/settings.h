@@ -263,6 +263,11 @@ bool tally_config_knows(const char *name, const char **nearest);
 tally_status tally_setting_check(const char *field, const char *typed,
                                  const char *value);
 
+/* ---- members.c ---- */
+
+/* Whether several members of the family may be given at once, joined by +. */
+bool tally_spec_may_join(const tally_family *family);
+
 /* Whether a spec names no member, such as "none" or the communicator "auto". */
 bool tally_spec_is_word(const tally_family *family, const char *spec);
 
