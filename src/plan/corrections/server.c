@@ -1,7 +1,7 @@
 /* server.c — the recipe's rules for the parameter server. */
 
 #include "kernels/vector/elementary.h"
-#include "plan/recipe/scaling.h"
+#include "plan/recipe/recipe.h"
 #include "train/server/consistency/consistency.h"
 
 #include <math.h>
@@ -95,8 +95,7 @@ static void adapt_to_lookahead(recipe *r)
                                                   ? -0.5
                                                   : -LOOKAHEAD_EXPONENT),
                       "several stale updates per step");
-    const double shortening =
-        r->facts && scaling_is_step_limited(r) ? adapt_to_short_run(r) : 1;
+    const double shortening = r->is_step_limited ? adapt_to_short_run(r) : 1;
 
     if (r->learns_attention)
         recipe_set(r, "schedule.hold", HOLD_SHARE,

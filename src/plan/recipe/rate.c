@@ -230,6 +230,7 @@ static void derive_rate(recipe *r)
     else if (synchronous_has_vote_feedback(r) && r->has[CAP_sign_updates])
         recipe_scale_rate(r, FEEDBACK_RATE_FACTOR, "votes with error feedback");
     r->synchronous_rate = r->rate;
+    r->is_step_limited = scaling_is_step_limited(r);
     recipe_correct(r);
 }
 

@@ -30,6 +30,7 @@ typedef struct recipe {
     recipe_kind kind;
     double workers, hosts, weights;
     bool learns_attention; /* the model is a transformer with random weights */
+    bool is_step_limited;  /* scaling_is_step_limited, for the corrections */
     bool keeps_batch;      /* of all-reduce, to compare with it */
     bool overrides_keys;   /* given ones too, to see what the rules derive */
     double steps, global_batch;
