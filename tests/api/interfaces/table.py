@@ -7,7 +7,8 @@ The rows are the registry's strategies and compressors, and both forms of the vo
 
 - The command and run.h get the whole job.  They must agree in all options, their bytes and their weights.
 - A program with its own gradient knows neither the data nor the length of the run.  Its method must be that which the
-  command plans for a long run, and it passes the command's learning rate.
+  command plans for a long run, and it passes the command's learning rate.  If it keeps its own optimizer, it lacks the
+  keys that need Tally's AdamW, as the command does with SGD.
 - An interface must refuse a method if, and only if, it lacks what the method's trainer and mix declare.
 """
 
@@ -26,6 +27,7 @@ COMM = f"sim:ranks={RANKS},node={RANKS},alpha_node=0,gap_node=0,beta_node=1e-12"
 DATA = {"data": "csv:train=train.csv,test=test.csv,label=class", "threads": 1}
 JOB = {**DATA, "model": "linear", "batch-size": 32, "steps": 100}
 LAYERS = {**DATA, "model": "mlp:hidden=8x8", "steps": 3}  # for the strategies that divide the layers
+LONG_RUN = {**LAYERS, "steps": 10 ** 6}
 METHOD = "exchange", "codec", "aggregate", "mix", "outer", "consistency"
 BYTES_TOLERANCE, ACCURACY_TOLERANCE = 0.01, 0.05
 VARYING_BYTES_TOLERANCE = 0.25  # if the size of a message follows its values, or finished workers push zeros
@@ -91,7 +93,7 @@ def member(spec):
 class Row:
     def __init__(self, name, value):
         self.words, self.name, self.results = {name: value}, f"{name}={value}", {}
-        self.plan = self._plan({**LAYERS, "steps": 10 ** 6})
+        self.plan = self._plan(LONG_RUN)
         components = {**self.words, "trainer": self.plan["trainer"], "compression": self.plan.get("codec", "fp32")}
         provides = in_c([("provides", components)])[0].split()
         self.has_server = "server_ranks" in provides
@@ -99,6 +101,7 @@ class Row:
         self.takes_gradients = ("synchronous" in provides or self.has_server) and "automatic_strategy" not in provides
         self.has_rounds = self.plan.get("mix", "none") != "none"
         self.is_exchange = self.takes_gradients and not self.has_server and not self.has_rounds
+        self.plan_for_any_optimizer = self._plan({**LONG_RUN, "optimizer": "sgd"}) if self.is_exchange else self.plan
         # The command would shorten the rounds of so few steps.
         rounds = {name: self.plan[name] for name in METHOD if self.has_rounds and name in self.plan}
         servers = {"trainer.servers": "all"} if self.has_server and self.takes_gradients else {}  # as in a program
@@ -130,9 +133,10 @@ class Row:
                 yield result if can_run else f"expected a refusal with its reason, not {result}"
             return
         options, folder = options_of(self.folder(interface)), self.folder(interface)
-        for name in self.plan.keys() & METHOD:
-            if options[name] != self.plan[name]:
-                yield f"{name} is {options[name]}, and the command has {self.plan[name]}"
+        plan = self.plan if takes_steps else self.plan_for_any_optimizer
+        for name in plan.keys() & METHOD:
+            if options[name] != plan[name]:
+                yield f"{name} is {options[name]}, and the command has {plan[name]}"
         for name in "trainer", "rule":
             if (takes_steps or name == "trainer") and member(options[name]) != member(self.plan[name]):
                 yield f"{name} is {options[name]}, and the command has {self.plan[name]}"
