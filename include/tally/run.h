@@ -6,14 +6,9 @@
  *     tally_run_train(&run);
  *     tally_run_close(&run);
  *
- * With "recipe" set to "auto", a run has the whole plan of `tally train`, but leaves no
- * rank idle, and never sets model.sparse, which changes the tensors.
- * When it resumes with the same settings, it loads the options it stored.
- *
- * Any other run, and one with its own objective, gets the command's exchange.levels and,
- * unless it sets recipe=fixed, exchange.back.  It must set what else it wants of that
- * plan, which `tally train --dry-run` prints: the optimizer, rate, schedule, batch and
- * precision, a server's consistency, and pdADMM's trainer.quantize and trainer.groups.
+ * A run has the plan of `tally train`, but keeps the numbers of its ranks and leaves none
+ * idle.  With its own objective it gets the rules that need no data.  run->options has the
+ * result.  A run that resumes loads its stored options, except those whose settings differ.
  */
 
 #ifndef TALLY_RUN_H
@@ -94,7 +89,7 @@ typedef struct tally_config {
     char *class_weights; /* of the training loss; NULL: none */
     uint64_t
         global_batch;   /* samples of all ranks in a step; 0: it follows from batch */
-    int recipe;         /* defaults: 0 fixed, 1 auto, 2 derived */
+    int recipe;         /* defaults: 0 manual, 1 auto, 2 derived */
     int batch_norm;     /* its statistics: 0 of all ranks, 1 of each, 2 auto */
     bool balance;       /* work is divided by measured speed */
     char *batch_shares; /* of each replica, or a run folder; "none" */
