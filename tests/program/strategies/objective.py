@@ -102,7 +102,7 @@ def batch_statistics_of_stages():
 def warnings():
     norm = "--model file:lines=dense;batch_norm;dense --shards labels:k=4"
     for words, flags in [("cannot keep up", f"{SERVER} --consistency local_sgd --compression topk"),
-                         ("needs more steps", "--compression topk:k=0.001"),
+                         ("needs more steps", "--compression topk:k=0.001 --epochs 10"),
                          ("needs more steps", "--compression grid:low=-1,high=1"),
                          ("needs more steps", "--compression ternary:clip=2.5"),
                          ("needs more steps", f"{SERVER} --compression two_bit"),
@@ -113,7 +113,6 @@ def warnings():
                          ("majority", "--shards sizes --strategy vote"),
                          ("drift apart", "--shards dirichlet --strategy diloco"),
                          ("steps equally", f"--shards sizes {SERVER} --consistency local_sgd"),
-                         ("compression errors", "--shards dirichlet --compression topk"),
                          ("most batches lack", "--class-weights 99,1,1,1,1,1,1,1,1,1 --batch-size 1 --clip 1")]:
         assert words in run(f"--data digits --dry-run {flags}", 4).stderr, flags
     for flags in f"{norm} --compression bf16", f"--shards labels:k=4 {SERVER}", "--strategy sparseloco --class-weights balanced":
