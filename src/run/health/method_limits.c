@@ -105,6 +105,16 @@ static void check_local_steps(const tally_run *run)
              "use at most 16 ranks, or --strategy powersgd");
 }
 
+static void check_recipe(const tally_run *run)
+{
+    const settings *s = run->config;
+
+    if (s->why_fixed && !plan_is_given(s, "rate") && !plan_is_given(s, "rule") &&
+        (has(run, "mix") || has(run, "codec") || has(run, "server_ranks")))
+        warn(run, "no learning rate is derived for this method",
+             "give --lr, which tally tune can find");
+}
+
 /* The default optimizer has that momentum, but a given one or the fixed default may lack it. */
 static void check_aggregate(const tally_run *run)
 {
@@ -354,6 +364,7 @@ void run_warn_of_method_limits(const tally_run *run)
     if (run->comm->size < 2) return;
     check_compressor(run);
     check_local_steps(run);
+    check_recipe(run);
     check_aggregate(run);
     check_language_model(run);
     check_layerwise(run);
