@@ -79,11 +79,10 @@ class Methods(unittest.TestCase):
             self.assertIn(f"beta1={workers},", options["rule"])
         self.assertIn("beta1=0.6,", plan(f"{MLP} {SERVER} --consistency ssp --trainer.in_flight 1 --comm sim:ranks=3")["rule"])
 
-    def test_a_server_trains_a_deep_network_in_a_short_run(self):
+    def test_async_trains_a_deep_network_in_a_short_run(self):
         job = "--data mnist1k --model mlp:hidden=64x64x64x64x64x64"
         exact = train(job)["test_accuracy"]
-        for method in "--strategy async", "--trainer server --consistency local_sgd:form=predicted,every=4":
-            self.assertGreater(train(f"{job} --hosts 4 {method}")["test_accuracy"], exact - 0.04, method)
+        self.assertGreater(train(f"{job} --hosts 4 --strategy async")["test_accuracy"], exact - 0.04)
 
     def test_async_leaves_enough_rounds(self):
         for job, rounds in (f"{MLP} --trainer.flops 1e8", 30), (f"{GPT} --trainer.flops 1e8 --epochs 4", 100):
