@@ -19,6 +19,9 @@ static bool is_sparse(const recipe *r)
 
 batch_correction compression_correct_batch(const recipe *r)
 {
+    if (synchronous_has_vote_feedback(r) && !r->has[CAP_pretrained_weights])
+        return (batch_correction){1, "a vote moves a weight by little in one step",
+                                  MIN_RUN_STEPS, true};
     if (!is_sparse(r)) return (batch_correction){1};
     return (batch_correction){SPARSE_BATCH_SHARE,
                               "sparse messages need more steps to send each weight",

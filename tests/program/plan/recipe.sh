@@ -67,6 +67,7 @@ resolves 4 "batch-size=24 optimizer=adamw:beta1=0.9,.*nu=0.7 compression=sign:bl
 resolves 4 "optimizer=adamw:beta1=0.2,.*decay=0.01 exchange=.*memory=auto.*" "${mlp[@]}" --compression sign:scale=mean
 resolves 4 "optimizer=sgd.* compression=sign:block=4096,.*" "${mlp[@]}" --compression sign --lr 0.1
 resolves 8 "optimizer=adamw:.*nu=.* lr=0.025" --data digits --compression topk --lr 0.025
+resolves 32 "batch-size=4 epochs=100" --data synthetic:train=120 --model mlp:hidden=8 --strategy vote
 resolves 4 "optimizer=adamw:beta1=0,.*" "${mlp[@]}" --compression topk --exchange.memory dgc
 resolves 4 "batch-size=24 optimizer=adamw.* lr=0.028" "${mlp[@]}" --mix gossip
 resolves 4 "optimizer=momentum.* schedule=constant" "${mlp[@]}" --mix gossip --lr 0.05
