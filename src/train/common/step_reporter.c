@@ -36,6 +36,19 @@ uint64_t step_reporter_total(const step_reporter *r)
     return tally_max(r->run->step, r->run->steps); /* a resume may ask for fewer */
 }
 
+uint64_t step_reporter_next_snapshot(const step_reporter *r, uint64_t step)
+{
+    const uint64_t check = r->run->learner->control.check_step,
+                   intervals[] = {r->run->options->checkpoint_every,
+                                  r->run->steps_per_epoch};
+    uint64_t next = check > step ? check : UINT64_MAX;
+
+    for (size_t i = 0; i < sizeof intervals / sizeof *intervals; i++)
+        if (intervals[i])
+            next = tally_min(next, step - step % intervals[i] + intervals[i]);
+    return next;
+}
+
 bool step_reporter_wants_stop(const step_reporter *r)
 {
     return tally_stop_requested() || r->run->enough;

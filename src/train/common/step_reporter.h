@@ -29,6 +29,9 @@ step_reporter step_reporter_open(tally_run *run);
 uint64_t step_reporter_done(const step_reporter *r);
 uint64_t step_reporter_total(const step_reporter *r);
 
+/* The first step after `step` at which the run may save or validate the weights. */
+uint64_t step_reporter_next_snapshot(const step_reporter *r, uint64_t step);
+
 /* Whether a signal or the run asks the trainer to stop. */
 bool step_reporter_wants_stop(const step_reporter *r);
 

@@ -184,6 +184,16 @@ class Intervals(InFolder):
                         self.assertEqual(filecmp.cmpfiles(*folders, files, False)[0], files)
                     self.assertEqual(saved(f"{i}-{seconds}"), [10, 20, 30, 40])
 
+    def test_a_slow_save_does_not_move_the_next_validation(self):
+        """An epoch has 26 steps, so it ends between two checkpoints, and is saved if it is the best."""
+        job = (f"{DIGITS} --batch-size 16 --epochs 3 --checkpoint-every 20 --validate-every 7 --trainer server "
+               f"--consistency bsp --trainer.nap 0.01 --trainer.servers 2 {network(5)},save_seconds=")
+        for seconds in 0, 0.3:
+            train(f"{job}{seconds} --output {seconds}")
+        for name in "validate/loss", "validate/subset_loss":
+            self.assertGreater(len(series("0", name)), 2)
+            self.assertEqual(series("0.3", name), series("0", name))
+
     def test_short_epochs_are_not_all_saved_but_the_best_is(self):
         """A checkpoint takes an epoch or more.  The high rate makes an early epoch the best."""
         for name in "bsp", "async", "servers", "hogwild", "admm", "layerwise":

@@ -146,16 +146,16 @@ static tally_status send_reply(tally_store *s, tally_client *p)
 }
 
 /* A server goes on serving while it evaluates or waits for server 0.  Where gradients are
- * gathered it must not pass a step that it has yet to save: that checkpoint would hold
- * the weights of a later one. */
+ * gathered it must not pass a step that it has yet to save or validate, which would
+ * get the weights of a later one. */
 static bool waits_for_checkpoint(const tally_store *s)
 {
     const server_job *job = s->job;
-    uint64_t step = tally_store_step(s), every = job->checkpoint_every;
+    const uint64_t step = tally_store_step(s);
 
-    return s->consistency->need && every && *job->folder &&
+    return s->consistency->need && job->checkpoint_every && *job->folder &&
            step > step_reporter_done(&s->reporter) &&
-           (step % every == 0 || step == job->learner->control.check_step);
+           step_reporter_next_snapshot(&s->reporter, step - 1) == step;
 }
 
 /* Of gathered gradients every server knows who gets which ticket; else only server 0 deals. */

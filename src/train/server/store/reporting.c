@@ -1,7 +1,7 @@
 /* reporting.c — serves the workers while the run saves or evaluates a step (train/common/serving.h).
  *
- * Server 0 stops at the step of the next checkpoint, which would otherwise hold later weights.  So the
- * workers wait only for a save that takes longer than the interval between two. */
+ * Server 0 stops at the step of the next checkpoint or validation, which would otherwise get later
+ * weights.  So the workers wait only for a save that lasts until then. */
 
 #include "train/server/store/serve.h"
 
@@ -9,11 +9,11 @@
 
 static bool may_serve(const tally_store *s)
 {
-    const uint64_t every = s->job->checkpoint_every;
+    const uint64_t done = step_reporter_done(&s->reporter);
 
-    if (s->failure) return false;
-    return !tally_store_coordinates(s) || !every ||
-           tally_store_step(s) / every <= step_reporter_done(&s->reporter) / every;
+    return !s->failure &&
+           (!tally_store_coordinates(s) ||
+            tally_store_step(s) < step_reporter_next_snapshot(&s->reporter, done));
 }
 
 static void keep_failure(tally_store *s, tally_status status)
