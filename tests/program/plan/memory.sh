@@ -30,6 +30,7 @@ case $MPIEXEC in
 *mpiexec.mpich* | "") skip_part "the memory of servers needs Open MPI" ;;
 *)
     check 2 "${options[@]}" --trainer server
+    check 2 "${options[@]}" --trainer server --checkpoint-every 1 --output server
     check 2 "${options[@]}" --zero
     ;;
 esac

@@ -109,6 +109,10 @@ static void add_up(const trainer_memory_job *job, const roles *r, trainer_memory
 
     m->gradients = vector;
     m->buffers = (largest - 1) * vector;
+    if (r->saves)
+        m->save_copy = vector * (1 + tally_compensate_adapts(r->options) +
+                                 2 * r->consistency->has_outer_momentum +
+                                 (r->reply > 0 ? 2 * r->workers / r->servers : 0));
     if (job->ranks > 1)
         m->surplus = (largest - (all - largest) / (job->ranks - 1)) * vector;
 }

@@ -18,6 +18,8 @@ typedef struct trainer_memory_job {
 typedef struct trainer_memory {
     double gradients, activations, buffers;
     double surplus; /* what each other rank on its host adds less, on average */
+    /* What it copies for a checkpoint, beside the optimizer's state; 0: it makes no copy. */
+    double save_copy;
 } trainer_memory;
 
 /* Whether the trainer of a spec trains --model on --data in a way that is known here. */
