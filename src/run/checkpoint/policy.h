@@ -39,8 +39,10 @@ tally_status tally_policy_resume(tally_run *run);
 tally_status tally_policy_check_folder(tally_run *run);
 
 /* Returns the weights to evaluate and save; see tally/mix.h.  Their buffers are
- * run->learner->buffers.mean.  Collective over the checkpoint ranks. */
-tally_status tally_policy_weights(tally_run *run, tally_real **w);
+ * run->learner->buffers.mean.  serving: NULL if a server must stay at this step.  Collective over the
+ * checkpoint ranks. */
+tally_status tally_policy_weights(tally_run *run, const struct trainer_serving *serving,
+                                  tally_real **w);
 
 /* Whether replicas that have diverged are to be resynchronized. */
 bool tally_policy_resyncs(const tally_run *run);

@@ -204,7 +204,7 @@ static tally_status measure(tally_run *run, size_t i, double rate)
     tally_finding finding = {0};
     tally_real *w;
 
-    TALLY_TRY(tally_policy_weights(run, &w));
+    TALLY_TRY(tally_policy_weights(run, NULL, &w));
     at.w = w;
     rank_buffers_swap(&run->learner->buffers);
     tally_status status = tally_probes_measure(run, i, at, &finding);

@@ -60,7 +60,7 @@ tally_status chosen_keep(tally_run *run)
         return run_copy_shard(run, false);
     }
     if (!tally_trainer_has(run->trainer, TALLY_LOSES_RANKS))
-        TALLY_TRY(tally_policy_weights(run, &w));
+        TALLY_TRY(tally_policy_weights(run, NULL, &w));
     memcpy(m->state->at[0], w, m->state->bytes[0]);
     if (m->buffers) memcpy(m->buffers, run->learner->buffers.mean, buffer_bytes(run));
     return TALLY_OK;

@@ -71,13 +71,18 @@ static tally_status score_by_trainer(tally_run *run, tally_split split,
     return status;
 }
 
+static const trainer_serving *serving_of(const tally_run *run)
+{
+    return run->breathe ? &run->learner->control.serving : NULL;
+}
+
 /* Uses the mean of the ranks' weights and buffers. */
 static tally_status score_locally(tally_run *run, tally_split split, uint64_t max,
                                   auc_recorder *recorder, tally_score *score)
 {
     tally_real *w;
 
-    TALLY_TRY(tally_policy_weights(run, &w));
+    TALLY_TRY(tally_policy_weights(run, serving_of(run), &w));
     if (!run->f->source) return TALLY_OK;
     rank_buffers_swap(&run->learner->buffers);
     start_recording(run, recorder);
@@ -98,8 +103,7 @@ static void add_score(const void *context, void *sum, const void *record)
 static tally_status add_scores(const tally_run *run, tally_comm *c, tally_status status,
                                tally_score *score)
 {
-    status =
-        serving_agree(run->breathe ? &run->learner->control.serving : NULL, c, status);
+    status = serving_agree(serving_of(run), c, status);
     if (!status) status = tally_fold_record(c, score, sizeof *score, add_score, NULL);
     if (status) *score = (tally_score){0};
     return status;
