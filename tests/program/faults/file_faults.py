@@ -38,6 +38,9 @@ JOBS = {
     "allreduce": ALLREDUCE,
     "vote": f"{STEPS} --epochs 2 --checkpoint-every 2 --strategy vote --lr 0.1",
     "async": f"{STEPS} --epochs 2 --checkpoint-every 4 --strategy async --optimizer adam --lr 0.2",
+    # Only ranks that are not simulated save in a thread.
+    "servers": f"{STEPS} --epochs 2 --checkpoint-every 3 --optimizer adam --lr 0.2 --trainer server:servers=2 "
+               "--consistency bsp",
     "pdadmm": f"{TINY} --strategy pdadmm --steps 4 --trainer.every 2 --checkpoint-every 2",
     "resume": f"{ALLREDUCE} --compression topk",  # after a kill within the last save
     "resume-zero": f"{ALLREDUCE} --zero",
@@ -159,7 +162,8 @@ class Job:
     def train(self, words, fault=None):
         settings = {"LD_PRELOAD": LIBRARY, "FAULT_DIR": str(self.disk), "FAULT_LOG": str(self.log),
                     "TALLY_CACHE": str(self.disk / "cache"), "TALLY_CACHE_MIN": "0"}
-        command = [TALLY, "train", *words, "--threads", "1", "--json", "--comm", "sim:ranks=3,node=2"]
+        ranks = ["--ranks", "4"] if self.name == "servers" else ["--comm", "sim:ranks=3,node=2"]
+        command = [TALLY, "train", *words, "--threads", "1", "--json", *ranks]
         self.log.write_text("")
         try:
             done = subprocess.run(command, env=os.environ | settings | ({"FAULT": fault} if fault else {}),
@@ -244,7 +248,7 @@ class Job:
             kind, *place = OTHER_FAULTS.get(self.name, [None])
             others = [f"{kind}@{call.number}" for call in self.calls if [call.name, call.path] == place]
             require(others or not kind, f"the job has no call {place}")
-            return ["short@1+", *(failures if self.name == "vote" else []), *others]
+            return ["short@1+", *(failures if self.name in ("vote", "servers") else []), *others]
         faults = [fault for call in self.calls for fault in faults_at(call)]
         return random.Random(self.name).sample(faults, SAMPLE) if selection == "sample" else faults
 
