@@ -7,7 +7,7 @@
 #include "base/spec/pairs.h"
 #include "plan/corrections/admm_layout.h"
 #include "plan/cost/rates.h"
-#include "plan/recipe/recipe.h"
+#include "plan/recipe/sparse.h"
 
 #include <stdlib.h>
 
@@ -143,9 +143,7 @@ static void choose_for_optimizer(recipe *r, bool rate_is_for_sgd)
             recipe_choose(r, "trainer.computes", "false",
                           "the server's own shard would count most");
     }
-    if (r->has[CAP_sparse_features] && r->has[CAP_sparse_table] &&
-        !recipe_uses(r, "data.scale"))
-        recipe_choose(r, "data.scale", "sparse", "an embedding bag skips only zeros");
+    sparse_choose_scale(r);
     if (spreads_servers(r))
         recipe_choose(r, "trainer.spread", "1", "each server needs a link of its own");
     if (!model_says_sync(r))

@@ -74,6 +74,13 @@ const char *sparse_model_spec(const recipe *r, char text[TALLY_SPEC_MOST])
     return spec;
 }
 
+void sparse_choose_scale(recipe *r)
+{
+    if (r->has[CAP_sparse_features] && r->has[CAP_sparse_table] &&
+        !recipe_uses(r, "data.scale"))
+        recipe_choose(r, "data.scale", "sparse", "an embedding bag skips only zeros");
+}
+
 void sparse_choose_model(recipe *r)
 {
     if (gets_table(r)) {
@@ -85,6 +92,7 @@ void sparse_choose_model(recipe *r)
         if (hidden)
             recipe_choose(r, "model.hidden", hidden,
                           "widths by the number of features and rows");
+        sparse_choose_scale(r); /* which scale=auto has already given such rows */
     }
     if (sparse_applies(r)) r->kind = RECIPE_TABLE;
 }

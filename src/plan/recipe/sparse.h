@@ -9,6 +9,9 @@
  * the model. */
 const char *sparse_model_spec(const recipe *r, char text[TALLY_SPEC_MOST]);
 
+/* Keeps the zeros of LIBSVM rows that an embedding bag reads. */
+void sparse_choose_scale(recipe *r);
+
 /* Gives the MLP or the linear model of a new command an embedding bag, and sizes that suit it. */
 void sparse_choose_model(recipe *r);
 

@@ -123,5 +123,6 @@ tally_status tally_config_fit(settings *s)
     TALLY_TRY(tally_model_length(s->resolved->model, &length));
     TALLY_TRY(tally_text_fit(s->resolved->data, &tally_model_family, s->resolved->model,
                              length, data, sizeof data));
-    return tally_settings_record(s, "data", data);
+    return strcmp(data, s->resolved->data) ? tally_settings_record(s, "data", data)
+                                           : TALLY_OK;
 }

@@ -115,13 +115,14 @@ static bool is_shown(const settings *given, const tally_choice *c)
     return tally_config_field_is_of(name, always_shown);
 }
 
-/* The plan completes the model for sparse features, so the requested spec is another network. */
+/* The plan completes the model and the data for sparse features, so the requested specs are another run. */
 static const char *value_of(const settings *plan, const json_t *options,
                             const char *name)
 {
-    if (strcmp(name, "model") == 0 &&
-        tally_selection_has(&plan->selection, "sparse_table"))
-        return plan->resolved->model;
+    const bool has_table = tally_selection_has(&plan->selection, "sparse_table");
+
+    if (has_table && strcmp(name, "model") == 0) return plan->resolved->model;
+    if (has_table && strcmp(name, "data") == 0) return plan->resolved->data;
     return json_string_value(json_object_get(options, name));
 }
 
