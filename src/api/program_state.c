@@ -221,7 +221,7 @@ static tally_status record_option(tally_run *run, const char *option, const char
                                  sizeof now));
     if (!spec[0] || strcmp(spec, now) == 0) return TALLY_OK;
     *has_changed = true;
-    return tally_config_record(run, option, spec);
+    return tally_settings_record(run->config, option, spec);
 }
 
 /* Restoring reports a state that is damaged or does not fit. */

@@ -19,10 +19,11 @@ static bool is_not_strategy(const char *name)
     return strcmp(name, "strategy") != 0;
 }
 
-static bool has_preset_rounds(const recipe *r)
+static void adapt_rounds(recipe *r)
 {
-    return plan_preset_round(r) > 0 &&
-           (plan_choice(r, "mix")->strategy || r->settings->mode == PLAN_DERIVED);
+    if (plan_preset_round(r) > 0 &&
+        (plan_choice(r, "mix")->strategy || r->settings->mode == PLAN_DERIVED))
+        rounds_adapt(r, plan_preset_round(r));
 }
 
 static void adapt_admm(recipe *r)
@@ -54,8 +55,7 @@ static tally_status choose_numbers(recipe *r)
     plan_choose_rate(r);
     if (r->settings->mode != PLAN_FIXED) plan_choose_warmup(r);
     adapt_admm(r);
-    if (r->settings->mode != PLAN_FIXED && has_preset_rounds(r))
-        rounds_adapt(r, plan_preset_round(r));
+    if (r->settings->mode != PLAN_FIXED) adapt_rounds(r);
     TALLY_TRY(resume_follow_workers(r));
     plan_choose_exchange(r);
     plan_choose_batch_norm(r);
@@ -224,6 +224,6 @@ tally_status plan_rounds(settings *s, uint64_t steps)
     recipe r = recipe_of(s, &facts);
 
     r.steps = (double)steps;
-    if (has_preset_rounds(&r)) rounds_adapt(&r, plan_preset_round(&r));
+    adapt_rounds(&r);
     return r.status;
 }

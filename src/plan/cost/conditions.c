@@ -146,7 +146,7 @@ static bool is_candidate(const auto_conditions *c, settings *exact, size_t metho
     if (!m->options.optimizer && !m->sends_signs) return true;
     const recipe r = recipe_of(exact, c->facts);
 
-    return auto_derives_recipe(exact) && !tally_settings_given(c->request, "rule") &&
+    return exact->mode != PLAN_FIXED && !tally_settings_given(c->request, "rule") &&
            !tally_settings_given(c->request, "rate") &&
            (!m->options.optimizer ||
             (scaling_suits_muon(&r) && c->timings.load.matrix_flops > 0));

@@ -16,12 +16,9 @@
 static bool may_set(const recipe *r, const char *name)
 {
     const settings *s = r->settings;
-    const char *complete = s->complete_specs;
 
     return !(s->resume.is_resumed && tally_settings_stored(s, "exchange")) &&
-           !recipe_given(r, name).at &&
-           !(complete && plan_is_given(s, "exchange") &&
-             tally_config_field_is_of(name, complete));
+           !recipe_given(r, name).at;
 }
 
 /* Unlike the recipe's keys, these also complete an exchange that a program has named. */

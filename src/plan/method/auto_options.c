@@ -9,9 +9,7 @@
 
 #include <string.h>
 
-static const char *const chosen[] = {"exchange", "codec", "mix", "outer"};
-
-enum { CHOSEN = sizeof chosen / sizeof *chosen };
+static const char chosen[] = "exchange codec mix outer";
 
 bool auto_is_requested(const settings *s)
 {
@@ -25,9 +23,7 @@ bool auto_is_async(const settings *s)
 
 bool auto_sets(const char *name)
 {
-    for (size_t i = 0; i < CHOSEN; i++)
-        if (strcmp(name, chosen[i]) == 0) return true;
-    return false;
+    return tally_config_field_is_of(name, chosen);
 }
 
 /* ---- what the user has decided ---- */
@@ -35,6 +31,8 @@ bool auto_sets(const char *name)
 /* The option that the user has set and that decides c, or NULL. */
 static const tally_choice *decider_of(const tally_choice *c)
 {
+    if (!c->member) return c->changed ? c : NULL;
+    if (tally_provides(c->member, c->keys, "synchronous")) return NULL;
     if (c->given) return c;
     if (c->strategy || !c->changed) return NULL;
     return c->implied_by;
@@ -42,40 +40,31 @@ static const tally_choice *decider_of(const tally_choice *c)
 
 bool auto_fixed_flags(const settings *request, char *text, size_t size)
 {
-    const tally_selection *s = &request->selection;
-    const tally_choice *trainer = tally_selection_option(s, "trainer");
-    const tally_choice *zero = tally_selection_option(s, "zero");
-    const tally_choice *fixed[CHOSEN + 2] = {NULL};
+    static const char *const names[] = {"trainer", "zero",  "exchange", "codec",
+                                        "mix",     "outer", NULL};
     char flag[TALLY_FLAG_MOST];
     size_t used = 0;
 
-    if (!tally_provides(trainer->member, trainer->keys, "synchronous"))
-        fixed[0] = decider_of(trainer);
-    if (zero->changed) fixed[1] = zero;
-    for (size_t i = 0; i < CHOSEN; i++)
-        fixed[2 + i] = decider_of(tally_selection_option(s, chosen[i]));
     text[0] = '\0';
-    for (size_t i = 0; i < CHOSEN + 2; i++)
-        if (fixed[i] && !strstr(text, tally_option_flag(fixed[i]->option->name, flag)))
+    for (const char *const *name = names; *name; name++) {
+        const tally_choice *c =
+            decider_of(tally_selection_option(&request->selection, *name));
+
+        if (c && !strstr(text, tally_option_flag(c->option->name, flag)))
             tally_text_append(text, size, &used, "%s%s", used ? " and " : "", flag);
+    }
     return used > 0;
 }
 
 /* ---- candidates ---- */
 
-bool auto_derives_recipe(const settings *plan)
-{
-    return plan->mode != PLAN_FIXED;
-}
-
 bool auto_knows_server(const settings *plan)
 {
     const tally_selection *s = &plan->selection;
 
-    return auto_derives_recipe(plan) &&
-           (tally_selection_has(s, "predicted_weights") ||
-            tally_selection_has(s, "asynchronous_rounds") ||
-            tally_selection_has(s, "sharded_table"));
+    return plan->mode != PLAN_FIXED && (tally_selection_has(s, "predicted_weights") ||
+                                        tally_selection_has(s, "asynchronous_rounds") ||
+                                        tally_selection_has(s, "sharded_table"));
 }
 
 bool auto_batch_is_open(const settings *request)
@@ -91,7 +80,7 @@ bool auto_keeps_options(const settings *exact, const settings *candidate,
     const tally_selection *before = &exact->selection, *after = &candidate->selection;
 
     if (tally_conflict_find(after, &(tally_conflict){0})) return false;
-    if (sets_optimizer) return auto_derives_recipe(candidate);
+    if (sets_optimizer) return candidate->mode != PLAN_FIXED;
     for (const tally_option *o = tally_config_about.options; o->name; o++) {
         const char *a = tally_selection_option(before, o->name)->value;
         const char *b = tally_selection_option(after, o->name)->value;

@@ -21,9 +21,6 @@ bool auto_sets(const char *name);
  * --mix"; false if there are none.  Those that a strategy has set do not count. */
 bool auto_fixed_flags(const settings *s, char *text, size_t size);
 
-/* Whether a plan derives the numbers that follow from another batch size or optimizer. */
-bool auto_derives_recipe(const settings *plan);
-
 /* Whether the search has candidates for the recipe and the consistency model of that plan's server. */
 bool auto_knows_server(const settings *plan);
 

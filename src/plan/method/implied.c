@@ -10,8 +10,6 @@
 
 #include "plan/method/implied.h"
 
-#include "plan/method/validation.h"
-
 #include <stdio.h>
 #include <string.h>
 
@@ -176,13 +174,11 @@ static const tally_choice *other_of(const tally_selection *s,
                            : tally_conflict_remedy(s, conflict, &member);
 }
 
-bool tally_implied_drop(const tally_selection *s, tally_dropped *dropped)
+bool tally_implied_drop(const tally_selection *s, const tally_conflict *conflict,
+                        tally_dropped *dropped)
 {
-    tally_conflict conflict;
-
-    return tally_conflict_find(s, &conflict) &&
-           (drop(s, other_of(s, &conflict), dropped) ||
-            drop(s, conflict.subject, dropped));
+    return drop(s, other_of(s, conflict), dropped) ||
+           drop(s, conflict->subject, dropped);
 }
 
 static bool restore(const tally_selection *s, const tally_choice *c,

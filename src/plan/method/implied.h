@@ -3,7 +3,7 @@
 #ifndef TALLY_PLAN_METHOD_IMPLIED_H
 #define TALLY_PLAN_METHOD_IMPLIED_H
 
-#include "plan/method/selection.h"
+#include "plan/method/validation.h"
 
 enum { TALLY_IMPLIED_MOST = 128 }; /* bytes of an implied value */
 
@@ -21,9 +21,10 @@ size_t tally_implied_order(const tally_selection *s,
 const char *tally_implied_value(const tally_selection *s, const tally_dropped *dropped,
                                 tally_choice *c, char buffer[TALLY_IMPLIED_MOST]);
 
-/* Drops an implied default that takes part in the first conflict.  Returns whether there
+/* Drops an implied default that takes part in the conflict.  Returns whether there
  * was one: the options must then be resolved again. */
-bool tally_implied_drop(const tally_selection *s, tally_dropped *dropped);
+bool tally_implied_drop(const tally_selection *s, const tally_conflict *conflict,
+                        tally_dropped *dropped);
 
 /* Restores the dropped defaults of an option that is in conflict without them too, so
  * that the error names what the user would have got.  Returns whether there was one. */

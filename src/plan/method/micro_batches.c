@@ -37,7 +37,7 @@ void tally_micro_batches_divide(tally_config *o)
     o->batch /= o->accumulate;
 }
 
-static bool divides(const settings *s, const tally_config *o)
+bool tally_micro_batches_are_open(const settings *s, const tally_config *o)
 {
     const setting *stages = tally_settings_winner(s, "pipeline");
     const setting *given = tally_settings_winner(s, "accumulate");
@@ -47,14 +47,9 @@ static bool divides(const settings *s, const tally_config *o)
             (given->origin < stages->origin && strtoull(given->value, NULL, 10) == 1));
 }
 
-void tally_micro_batches_resolve(const settings *s, tally_config *o)
-{
-    if (divides(s, o)) tally_micro_batches_divide(o);
-}
-
 bool tally_micro_batches_are_default(const settings *s)
 {
-    return s->inherits_micro_batches || divides(s, s->resolved);
+    return s->inherits_micro_batches || tally_micro_batches_are_open(s, s->resolved);
 }
 
 /* ---- resuming ---- */

@@ -8,8 +8,8 @@
 /* Moves a factor of o->batch to o->accumulate, for o->pipeline stages. */
 void tally_micro_batches_divide(tally_config *o);
 
-/* Does that unless --accumulate was given along with --pipeline, or after it. */
-void tally_micro_batches_resolve(const settings *s, tally_config *o);
+/* Whether a pipeline gets that division: --accumulate was not given along with --pipeline, or after it. */
+bool tally_micro_batches_are_open(const settings *s, const tally_config *o);
 
 /* Whether the run's micro-batches come from that division, so that the model may change
  * them. */

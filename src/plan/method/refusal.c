@@ -59,13 +59,9 @@ static bool is_same(const tally_remedy *a, const tally_remedy *b)
 /* Keeps those that need the fewest further steps.  A checkpoint fits only its own methods. */
 static void consider(alternatives *all, tally_remedy r)
 {
-    const settings *s = all->request;
-    bool resumes = false;
-
-    for (const setting *x = s->at; x < s->at + s->count; x++)
-        resumes |= x->origin == TALLY_FROM_MANIFEST && strcmp(x->name, "trainer") == 0;
     if (!tally_remedy_complete(&r, all->request, all->facts) ||
-        (resumes && tally_remedy_changes_method(&r)))
+        (tally_settings_stored(all->request, "trainer") &&
+         tally_remedy_changes_method(&r)))
         return;
     if (all->count && r.further > all->at[0].further) return;
     if (all->count && r.further < all->at[0].further) all->count = 0;

@@ -59,7 +59,6 @@ bool tally_remedy_changes_method(const tally_remedy *r)
 tally_status tally_remedy_apply(const tally_remedy *r, const settings *request,
                                 settings *changed)
 {
-
     char flag[TALLY_LABEL_MOST], value[TALLY_CHOICE_TEXT_MOST];
 
     *changed = (settings){.resume = request->resume, .job = request->job};

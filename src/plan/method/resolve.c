@@ -216,15 +216,6 @@ static bool keys_reject_fallback(const settings *s, const tally_choice *c,
     return fits;
 }
 
-static const char *default_of_recipe(const settings *s, tally_choice *c)
-{
-    const derived_value *derived = tally_derived_find(s, c->option->name);
-    const char *value = derived ? derived->value : NULL;
-
-    if (value) c->implied_by = tally_selection_option(&s->selection, "recipe");
-    return value;
-}
-
 /* A resumed run keeps its precision, and a trainer that reads none has the default.  Otherwise the CPUs
  * decide an automatic one when the run opens. */
 static void settle_precision(const settings *s, char spec[TALLY_SPEC_MOST])
@@ -246,12 +237,16 @@ static tally_status resolve_option(settings *s, const tally_dropped *dropped,
     char text[TALLY_SPEC_MOST], implied[TALLY_IMPLIED_MOST];
     char initial[TALLY_OPTION_TEXT_MOST];
     const char *value = tally_settings_value(s, o);
+    const derived_value *derived = tally_derived_find(s, o->name);
 
     if (c->strategy && strcmp(o->name, "rate") == 0 && starts_pretrained(s)) {
         c->strategy = NULL; /* its learning rate is for training from scratch */
         value = NULL;
     }
-    if (!value) value = default_of_recipe(s, c);
+    if (!value && derived && derived->value) {
+        value = derived->value;
+        c->implied_by = tally_selection_option(&s->selection, "recipe");
+    }
     if (!value) value = tally_implied_value(&s->selection, dropped, c, implied);
     if (!value) return TALLY_OK;
     if (tally_settings_family(o->name)) {
@@ -332,7 +327,8 @@ static tally_status resolve(settings *s, const tally_dropped *dropped)
 
     if (!status) status = tally_options_open(who, &tally_config_about, NULL, &fresh);
     if (!status) status = resolve_options(&next, dropped, fresh);
-    if (!status) tally_micro_batches_resolve(&next, fresh);
+    if (!status && tally_micro_batches_are_open(&next, fresh))
+        tally_micro_batches_divide(fresh);
     tally_selection_close(status ? &next.selection : &s->selection);
     tally_options_close(&tally_config_about, status ? fresh : s->resolved);
     if (status) return status;
@@ -358,7 +354,7 @@ static bool drop_default(settings *s, tally_dropped *dropped)
     tally_conflict conflict;
 
     if (!tally_conflict_find(&s->selection, &conflict) ||
-        !tally_implied_drop(&s->selection, dropped))
+        !tally_implied_drop(&s->selection, &conflict, dropped))
         return false;
     for (size_t i = 0; i < s->selection.count; i++) {
         const tally_choice *c = &s->selection.at[i];
@@ -377,7 +373,6 @@ static bool drop_default(settings *s, tally_dropped *dropped)
 
 tally_status tally_settings_resolve(settings *s)
 {
-
     tally_dropped dropped = {0};
 
     TALLY_TRY(tally_players_assign(s));

@@ -55,7 +55,8 @@ static tally_status record_shares(tally_run *run, const double *shares)
     for (size_t s = 0; s < count_stages(run); s++)
         tally_text_append(text, sizeof text, &used, "%s%.0f", s ? "x" : "",
                           fmax(100 * shares[s] / largest, 1));
-    return tally_agree(run->comm, tally_config_record(run, "pipeline_shares", text));
+    return tally_agree(run->comm,
+                       tally_settings_record(run->config, "pipeline_shares", text));
 }
 
 /* exceeds: of each rank.  Returns whether any stage was too large. */
@@ -96,7 +97,7 @@ static tally_status cut_by_speed(tally_run *run)
         return TALLY_OK;
     }
     run_warn(run, "--balance has found no cut by speed that fits in memory");
-    return tally_config_record(run, "pipeline_shares", "none");
+    return tally_settings_record(run->config, "pipeline_shares", "none");
 }
 
 static bool has_shares(const tally_config *o)
@@ -122,7 +123,7 @@ static tally_status check_shares(tally_run *run)
          tally_shares_parse(o->pipeline_shares, NULL) == count_stages(run)))
         return TALLY_OK;
     if (run->resume && o->balance && tally_shares_parse(o->pipeline_shares, NULL))
-        return tally_config_record(run, "pipeline_shares", "none");
+        return tally_settings_record(run->config, "pipeline_shares", "none");
     if (run_trainer_cuts_layers(run))
         return TALLY_FAIL(
             OPTION,

@@ -95,7 +95,7 @@ tally_status tally_config_hold(tally_run *run, bool *fits)
     char model[TALLY_SPEC_MOST];
 
     TALLY_TRY(tally_model_hold(run->options->model, model, sizeof model, fits));
-    return *fits ? tally_config_record(run, "model", model) : TALLY_OK;
+    return *fits ? tally_settings_record(run->config, "model", model) : TALLY_OK;
 }
 
 tally_status tally_config_hold_out(tally_run *run, double size, uint64_t count)
@@ -107,12 +107,7 @@ tally_status tally_config_hold_out(tally_run *run, double size, uint64_t count)
     s->resolved->validate = count;
     if (is_fraction && strcmp(s->resolved->holdout, "auto") != 0) return TALLY_OK;
     snprintf(text, sizeof text, "%.15g", size);
-    return tally_config_record(run, "validate", text);
-}
-
-tally_status tally_config_record(tally_run *run, const char *name, const char *value)
-{
-    return tally_settings_record(run->config, name, value);
+    return tally_settings_record(s, "validate", text);
 }
 
 tally_status tally_config_fit(settings *s)

@@ -41,9 +41,6 @@ bool tally_config_says(const tally_run *run, const char *name);
  * not *fit.  Fails as those files do.  Local. */
 tally_status tally_config_hold(tally_run *run, bool *fits);
 
-/* Sets a resolved option to what was found when the run was opened.  Local. */
-tally_status tally_config_record(tally_run *run, const char *name, const char *value);
-
 /* The data, of a text whose rows have no length yet, <- with the one that the
  * model reads.  Local. */
 tally_status tally_config_fit(settings *s);

@@ -75,31 +75,6 @@ static void warn_of_kept_seed(const tally_run *run)
             seed, run->options->seed);
 }
 
-static admm_layout_job admm_job_of(const tally_run *run)
-{
-    const recipe r = recipe_of(run->config, &run_internals_of(run)->facts);
-    admm_layout_job job = plan_admm_job(&r);
-
-    job.keys = run->trainer_options; /* with the derived ones */
-    return job;
-}
-
-static bool is_pdadmm(const tally_run *run)
-{
-    const settings *s = run->config;
-
-    return run->trainer_options && tally_selection_has(&s->selection, "parallel_admm");
-}
-
-static bool could_quantize(const tally_run *run)
-{
-    const recipe r = recipe_of(run->config, NULL);
-    const admm_layout_job job = admm_job_of(run);
-
-    return !recipe_given(&r, "trainer.quantize").at &&
-           admm_find_alternatives(&job).can_quantize;
-}
-
 void plan_warn(const tally_run *run)
 {
     const settings *s = run->config;
@@ -146,10 +121,13 @@ void plan_warn(const tally_run *run)
 static void print_admm_alternatives(FILE *to, const tally_run *run)
 {
     static const double min_speedup = 1.05;
-    const admm_layout_job job = admm_job_of(run);
+    const recipe r = recipe_of(run->config, &run_internals_of(run)->facts);
+    admm_layout_job job = plan_admm_job(&r);
+
+    job.keys = run->trainer_options; /* with the derived ones */
     const admm_alternatives other = admm_find_alternatives(&job);
 
-    if (could_quantize(run))
+    if (other.can_quantize && !recipe_given(&r, "trainer.quantize").at)
         fprintf(
             to,
             "to quantize the messages between layers, add --trainer.quantize change --trainer.bits %d\n",
@@ -191,7 +169,8 @@ void plan_print_notes(FILE *to, const tally_run *run)
         fputs(
             "on hosts with their own files, --strategy vote averages scaled signs, which follow the samples; --optimizer signum gives the majority vote\n",
             to);
-    if (is_pdadmm(run)) print_admm_alternatives(to, run);
+    if (run->trainer_options && tally_selection_has(&s->selection, "parallel_admm"))
+        print_admm_alternatives(to, run);
     if (s->warnings.higher_rate > 0)
         fprintf(
             to,

@@ -75,7 +75,7 @@ static tally_status inherit(tally_run *run, tally_saved_schema *earlier,
     if (run->source.validate_count && !(size > 0))
         return check_split_keys(run, stored_option(description, "data"));
     earlier->shares_holdout = before > 0 && (size > 0 || isnan(size));
-    if (isnan(size)) return tally_config_record(run, "validate", stored);
+    if (isnan(size)) return tally_settings_record(run->config, "validate", stored);
     /* Fewer samples from the end of the same permutation are among the earlier ones. */
     if (!(size > 0) ||
         (size <= before && (size >= before || (size >= 1 && !earlier->order))))
@@ -114,6 +114,6 @@ tally_status run_choose_holdout(tally_run *run, tally_saved_schema *earlier)
     return run->options->early_stop && strcmp(run->options->holdout, "auto") == 0 &&
                    !s->overlaps && s->train_count > 1 &&
                    s->train_count < TALLY_HOLDOUT_ROWS_LEAST
-               ? tally_config_record(run, "validate", "0.2")
+               ? tally_settings_record(run->config, "validate", "0.2")
                : TALLY_OK;
 }

@@ -177,7 +177,7 @@ static tally_status keep_statistics(tally_run *run)
         strstr(freeze, TALLY_FROZEN_STATISTICS) || !has_buffers(run))
         return TALLY_OK;
     snprintf(patterns, sizeof patterns, "%s+" TALLY_FROZEN_STATISTICS, freeze);
-    return tally_config_record(run, "freeze", patterns);
+    return tally_settings_record(run->config, "freeze", patterns);
 }
 
 tally_status run_prepare_transfer(tally_run *run)

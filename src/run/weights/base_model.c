@@ -29,7 +29,7 @@ tally_status tally_base_model_set(tally_run *run, const char *key, const char *v
 
     if (!status) status = tally_spec_print(about, options, spec, sizeof spec);
     tally_options_close(about, options);
-    return status ? status : tally_config_record(run, "model", spec);
+    return status ? status : tally_settings_record(run->config, "model", spec);
 }
 
 static tally_status use_templates_of_adapter(tally_run *run)
@@ -41,7 +41,7 @@ static tally_status use_templates_of_adapter(tally_run *run)
         !tally_adapter_has_templates(folder))
         return TALLY_OK;
     TALLY_TRY(tally_text_fit_adapter(run->options->data, folder, data, sizeof data));
-    return tally_config_record(run, "data", data);
+    return tally_settings_record(run->config, "data", data);
 }
 
 tally_status tally_base_model_find(tally_run *run)

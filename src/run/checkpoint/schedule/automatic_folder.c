@@ -78,7 +78,7 @@ static tally_status open_in(tally_run *run, int place)
     TALLY_TRY(tally_broadcast(c, 0, path, sizeof path));
     const tally_status status = tally_folder_open(&run->folder, c, path, false);
 
-    if (!status) return tally_agree(c, tally_config_record(run, "out", path));
+    if (!status) return tally_agree(c, tally_settings_record(run->config, "out", path));
     if (c->rank == 0) tally_directory_remove(path);
     return status;
 }
