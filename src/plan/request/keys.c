@@ -53,8 +53,5 @@ tally_status tally_settings_add_keys(settings *s, const setting *x, const char *
         fits &= tally_text_append(spec, sizeof spec, &used, ",%s", own + 1);
     if (!fits)
         return TALLY_FAIL(OPTION, "--%s is too long with its stored keys", x->name);
-    const char *copy = tally_settings_keep(s, spec);
-
-    if (copy) s->at[x - s->at].value = copy;
-    return tally_arena_check(&s->texts, "option %s", x->name);
+    return tally_settings_replace(s, x, x->name, spec);
 }

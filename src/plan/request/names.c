@@ -114,18 +114,26 @@ bool tally_config_is_path(const char *data)
     return access(data, F_OK) == 0 || (strpbrk(data, "./") && !strchr(data, ':'));
 }
 
+/* keys: separated by spaces. */
+static bool gives_data_key(const settings *s, const char *keys)
+{
+    for (const setting *x = s->at; x < s->at + s->count; x++) {
+        const char *key = tally_setting_key(x, "data");
+
+        if (key && tally_config_field_is_of(key, keys)) return true;
+    }
+    return false;
+}
+
 /* Whether the model or an option of the data says so. */
 static bool wants_examples(const settings *s)
 {
-    static const char *const keys[] = {"data.columns", "data.template", "data.mask"};
     const setting *model = tally_settings_winner(s, "model");
     const tally_model_ops *ops =
         model ? (const void *)tally_spec_member(&tally_model_family, model->value)
               : NULL;
 
-    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
-        if (tally_settings_winner(s, keys[i])) return true;
-    return ops && ops->length;
+    return gives_data_key(s, "columns template mask") || (ops && ops->length);
 }
 
 static bool is_convolutional(const settings *s)
@@ -150,11 +158,10 @@ static bool is_convolutional(const settings *s)
 static bool augments_images(const settings *s)
 {
     const setting *augment = tally_settings_winner(s, "augment");
-    char name[TALLY_LABEL_MOST];
+    char name[TALLY_SPEC_MOST];
 
-    for (const char *at = augment ? augment->value : NULL; at; at = strchr(at, '+')) {
-        at += *at == '+';
-        snprintf(name, sizeof name, "%.*s", (int)strcspn(at, ":+"), at);
+    for (const char *left = augment ? augment->value : NULL; left;) {
+        tally_spec_take_member(&tally_augment_family, &left, name);
         const tally_augment_ops *ops =
             (const void *)tally_spec_member(&tally_augment_family, name);
 
@@ -171,21 +178,16 @@ static bool wants_image_arrays(const settings *s)
     return (stored &&
             tally_spec_provides(&tally_source_family, stored, "shaped_arrays")) ||
            is_convolutional(s) || augments_images(s) ||
-           tally_settings_winner(s, "data.labels") ||
-           tally_settings_winner(s, "data.channels");
+           gives_data_key(s, "labels channels");
 }
 
 /* Arrays with edges are a graph, unless a graph would be refused. */
 static bool wants_table_arrays(const settings *s)
 {
-    static const char *const keys[] = {
-        "data.validation", "data.ignore", "data.words", "data.numbers",
-        "data.missing",    "data.fill",   NULL};
     const setting *test = tally_settings_winner(s, "data.test");
 
-    for (const char *const *key = keys; *key; key++)
-        if (tally_settings_winner(s, *key)) return true;
-    return test && access(test->value, F_OK) == 0;
+    return gives_data_key(s, "validation ignore words numbers missing fill") ||
+           (test && access(test->value, F_OK) == 0);
 }
 
 static tally_data_hint find_hint(const settings *s, const char *path)
@@ -198,8 +200,7 @@ static tally_data_hint find_hint(const settings *s, const char *path)
         return TALLY_HINT_LABELED_TEXTS;
     if (tally_name_is_of(path, ".npy .npz") && wants_image_arrays(s))
         return TALLY_HINT_IMAGE_ARRAYS;
-    if (tally_settings_winner(s, "data.label") ||
-        tally_settings_winner(s, "data.target") ||
+    if (gives_data_key(s, "label target") ||
         (tally_name_is_of(path, ".npz") && wants_table_arrays(s)))
         return TALLY_HINT_TABLE;
     if (!tokens) tokens = tally_settings_winner(s, "data.tokenizer");
@@ -273,22 +274,17 @@ tally_status tally_config_check_data(const settings *s)
 }
 
 /* A graph draws its own validation set, unless a split is named. */
-static void move_validate_to_data(settings *s)
+static tally_status move_validate_to_data(settings *s)
 {
     const setting *size = tally_settings_winner(s, "validate");
     char *unit = NULL, fraction[32];
     const double number = size ? strtod(size->value, &unit) : 0;
 
-    if (!size || !(number > 0) || tally_settings_winner(s, "data.validate") ||
-        tally_settings_winner(s, "data.split"))
-        return;
+    if (!size || !(number > 0) || gives_data_key(s, "validate split")) return TALLY_OK;
     snprintf(fraction, sizeof fraction, "%g", number / 100);
-    const char *value = strcmp(unit, "%") == 0 && number < 100
-                            ? tally_settings_keep(s, fraction)
-                            : size->value;
-
-    s->at[size - s->at].name = "data.validate";
-    if (value) s->at[size - s->at].value = value;
+    return tally_settings_replace(s, size, "data.validate",
+                                  strcmp(unit, "%") == 0 && number < 100 ? fraction
+                                                                         : size->value);
 }
 
 static tally_status find_source(const settings *s, const char *path,
@@ -322,12 +318,10 @@ static tally_status detect_source(settings *s)
     if (access(path, F_OK) != 0)
         return TALLY_FAIL(FILE, "cannot open %s: %s", path, strerror(errno));
     TALLY_TRY(find_source(s, path, spec));
-    const char *copy = tally_settings_keep(s, spec);
-
-    if (copy) s->at[data - s->at].value = copy;
-    if (tally_spec_provides(&tally_source_family, spec, "graph_nodes"))
-        move_validate_to_data(s);
-    return tally_arena_check(&s->texts, "option data");
+    TALLY_TRY(tally_settings_replace(s, data, "data", spec));
+    return tally_spec_provides(&tally_source_family, spec, "graph_nodes")
+               ? move_validate_to_data(s)
+               : TALLY_OK;
 }
 
 /* What a published image model prescribes becomes the defaults of the data's options. */

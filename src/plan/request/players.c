@@ -70,12 +70,7 @@ static tally_status give(settings *s, setting *x, const char *player)
     char key[TALLY_LABEL_MOST];
 
     snprintf(key, sizeof key, "game.%s", player);
-    const char *name = tally_settings_keep(s, key);
-
-    TALLY_TRY(tally_arena_check(&s->texts, "the model of %s", player));
-    x->name = name;
-    x->value = tally_players_model(x->value);
-    return TALLY_OK;
+    return tally_settings_replace(s, x, key, tally_players_model(x->value));
 }
 
 static tally_status give_by_name(const cast *c, settings *s, setting *x)

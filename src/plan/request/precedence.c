@@ -27,6 +27,17 @@ tally_status tally_settings_add(settings *s, setting x)
     return TALLY_OK;
 }
 
+tally_status tally_settings_replace(settings *s, const setting *x, const char *name,
+                                    const char *value)
+{
+    name = tally_settings_keep(s, name);
+    value = tally_settings_keep(s, value);
+    TALLY_TRY(tally_arena_check(&s->texts, "option %s", x->name));
+    s->at[x - s->at].name = name;
+    s->at[x - s->at].value = value;
+    return TALLY_OK;
+}
+
 /* Planning a run compares names a million times, and most differ at once. */
 static bool is_equal(const char *a, const char *b)
 {
@@ -127,12 +138,14 @@ static const char *row_says(const settings *s, const char *name)
 }
 
 /* The strategy, when its row beats what was set for the name itself; else NULL. */
-static const setting *row_wins(const settings *s, const char *row, const setting *own)
+static const setting *row_wins(const settings *s, const char *name)
 {
-    const setting *strategy = tally_settings_winner(s, "strategy");
-    bool wins = row && strategy && (!own || own->origin < strategy->origin);
+    const setting *strategy = tally_settings_winner(s, "strategy"),
+                  *own = tally_settings_winner(s, name);
 
-    return wins ? strategy : NULL;
+    return strategy && (!own || own->origin < strategy->origin) && row_says(s, name)
+               ? strategy
+               : NULL;
 }
 
 /* spec <- own, which wins, after the pairs of row when both name one member.  Returns
@@ -149,8 +162,7 @@ static int join(const char *row, const char *own, char spec[TALLY_SPEC_MOST])
 
 const char *tally_settings_strategy(const settings *s, const char *name)
 {
-    const setting *strategy =
-        row_wins(s, row_says(s, name), tally_settings_winner(s, name));
+    const setting *strategy = row_wins(s, name);
 
     return strategy ? strategy->value : NULL;
 }
@@ -161,7 +173,7 @@ tally_status tally_settings_spec(const settings *s, const tally_option *o,
 {
     const setting *own = tally_settings_winner(s, o->name);
     const char *row = row_says(s, o->name);
-    const setting *strategy = row_wins(s, row, own);
+    const setting *strategy = row_wins(s, o->name);
     int length = own && !strategy ? join(row ? row : "", own->value, spec)
                                   : snprintf(spec, TALLY_SPEC_MOST, "%s",
                                              strategy ? row : otherwise);
@@ -241,8 +253,7 @@ static bool is_overruled(const settings *s, const tally_option *o, const setting
 const char *tally_settings_value(const settings *s, const tally_option *o)
 {
     const setting *own = tally_settings_winner(s, o->name);
-    const char *row = row_says(s, o->name);
 
-    if (row_wins(s, row, own)) return row;
+    if (row_wins(s, o->name)) return row_says(s, o->name);
     return own && !is_overruled(s, o, own) ? own->value : NULL;
 }

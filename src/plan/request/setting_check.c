@@ -11,8 +11,6 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { NAME_MOST = TALLY_LABEL_MOST };
-
 static const char who[] = "tally train"; /* the prefix of errors in plain options */
 
 static tally_status check_member(const tally_family *family, const char *spec)
@@ -63,7 +61,7 @@ static bool may_have_comma(const char *name)
 /* "rule.beta2": the part before the dot must be a family. */
 static tally_status check_key(const char *name, const char *value)
 {
-    char prefix[NAME_MOST];
+    char prefix[TALLY_LABEL_MOST];
     const char *nearest = NULL;
 
     snprintf(prefix, sizeof prefix, "%.*s", (int)strcspn(name, "."), name);
@@ -88,12 +86,12 @@ static tally_status check_key(const char *name, const char *value)
 
 bool tally_config_knows(const char *name, const char **nearest)
 {
-    char field[NAME_MOST];
+    char field[TALLY_LABEL_MOST];
 
     tally_config_field(name, field);
-    if (strchr(field, '.') || strcmp(field, "strategy") == 0) return true;
-    for (const tally_option *o = tally_config_about.options; o->name; o++)
-        if (strcmp(o->name, field) == 0) return true;
+    if (strchr(field, '.') || strcmp(field, "strategy") == 0 ||
+        tally_settings_option(field))
+        return true;
     for (const tally_option *o = tally_config_about.options; o->name; o++)
         tally_text_nearer(field, o->name, nearest);
     tally_text_nearer(field, "strategy", nearest);
@@ -119,7 +117,7 @@ static tally_status refuse_strategy_keys(const char *spec)
     const tally_about *strategy = tally_spec_member(&tally_strategy_family, spec);
     const int name = (int)strcspn(spec, ":");
     const char *pair = spec + name + 1, *value = pair + strcspn(pair, "=,");
-    char key[NAME_MOST], flag[TALLY_FLAG_MOST],
+    char key[TALLY_LABEL_MOST], flag[TALLY_FLAG_MOST],
         example[TALLY_CHOICE_TEXT_MOST] = "powersgd --exchange.rank 2";
 
     snprintf(key, sizeof key, "%.*s", (int)(value - pair), pair);
@@ -147,7 +145,7 @@ tally_status tally_setting_check(const char *field, const char *typed,
 {
     const char *nearest = NULL;
     const tally_about *row;
-    char near[NAME_MOST];
+    char near[TALLY_LABEL_MOST];
     double size;
 
     if (strcmp(field, "validate") == 0) return tally_holdout_parse(value, &size);

@@ -171,6 +171,10 @@ const char *tally_settings_keep(settings *s, const char *text);
 /* Adds a checked setting whose texts s already owns. */
 tally_status tally_settings_add(settings *s, setting x);
 
+/* Gives one of its settings copies of this name and value. */
+tally_status tally_settings_replace(settings *s, const setting *x, const char *name,
+                                    const char *value);
+
 /* The option of a tally_config with exactly that name, or NULL. */
 const tally_option *tally_settings_option(const char *name);
 

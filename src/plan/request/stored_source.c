@@ -23,10 +23,10 @@
 #include <string.h>
 #include <sys/stat.h>
 
-static const char main_keys[] = "train file dir";
-static const char held_out_keys[] = "test validation test_labels validation_labels";
+#define MAIN_KEYS     "train file dir"
+#define HELD_OUT_KEYS "test validation test_labels validation_labels"
 /* Like the held-out keys, these may also hold a word or a number. */
-static const char companion_keys[] = "labels edges split";
+#define COMPANION_KEYS "labels edges split"
 /* They say how texts and images are read, and not which of them are scored. */
 static const char format_keys[] =
     "encoding separator quotes columns ignore text label target dtype nested coarse";
@@ -34,11 +34,6 @@ static const char format_keys[] =
 static tally_substring whole(const char *text)
 {
     return (tally_substring){text, strlen(text)};
-}
-
-static bool is_among(const char *key, const char *keys)
-{
-    return tally_clause_has(&(tally_clause){.words = whole(keys)}, whole(key));
 }
 
 static bool provides(const char *spec, const char *capability)
@@ -64,7 +59,7 @@ static const char *read_main_path(const char *spec, char path[TALLY_PATH_MOST])
     const tally_about *source = tally_spec_member(&tally_source_family, spec);
 
     for (const tally_option *o = source ? source->options : NULL; o && o->name; o++)
-        if (o->kind == TALLY_TEXT && is_among(o->name, main_keys) &&
+        if (o->kind == TALLY_TEXT && tally_config_field_is_of(o->name, MAIN_KEYS) &&
             read_value(spec, o->name, path))
             return o->name;
     return NULL;
@@ -254,9 +249,11 @@ static bool keeps(const settings *s, const char *key, char value[TALLY_PATH_MOST
                   const char *earlier, const char *path, tally_status *status)
 {
     const char *stored = tally_settings_stored(s, "data");
-    const bool is_held_out = is_among(key, held_out_keys),
+    const bool is_held_out = tally_config_field_is_of(key, HELD_OUT_KEYS),
                is_number = tally_text_real(value, &(double){0}),
-               is_file = (is_held_out || is_among(key, companion_keys)) && !is_number;
+               is_file =
+                   (is_held_out || tally_config_field_is_of(key, COMPANION_KEYS)) &&
+                   !is_number;
     const bool is_found =
         is_file &&
         (exists(value, status) || rebase(value, whole(earlier), whole(path), status) ||
@@ -264,8 +261,9 @@ static bool keeps(const settings *s, const char *key, char value[TALLY_PATH_MOST
 
     if (s->resume.is_resumed) return true;
     if (!has_rows(stored))
-        return is_among(key, format_keys) || (is_same_file(earlier, path, status) &&
-                                              (is_held_out ? is_number : is_file));
+        return tally_config_field_is_of(key, format_keys) ||
+               (is_same_file(earlier, path, status) &&
+                (is_held_out ? is_number : is_file));
     if (!is_file) return true;
     if (!is_held_out) return is_found || !strpbrk(value, "./");
     return is_found && has_same_name(earlier, path) && !starts_run(s);
@@ -341,8 +339,8 @@ tally_status stored_source_find_in_run(json_t *description, const char *run)
     snprintf(spec, sizeof spec, "%s", source->name);
     for (const tally_option *o = source->options; o->name; o++) {
         if (!read_value(stored, o->name, value)) continue;
-        if (is_among(o->name, main_keys) || is_among(o->name, held_out_keys) ||
-            is_among(o->name, companion_keys))
+        if (tally_config_field_is_of(o->name,
+                                     MAIN_KEYS " " HELD_OUT_KEYS " " COMPANION_KEYS))
             has_moved |= find_in_run(value, tally_json_text_at(options, "out"),
                                      tally_mirror_original(run), &status);
         TALLY_TRY(status);

@@ -7,6 +7,7 @@
 
 #include "base/status.h"
 #include "base/text.h"
+#include "data/json.h"
 #include "plan/request/settings.h"
 
 tally_status tally_config_print(const tally_config *c, char *text, size_t most)
@@ -26,23 +27,19 @@ tally_status tally_config_print(const tally_config *c, char *text, size_t most)
     return TALLY_OK;
 }
 
-static tally_status put(json_t *json, const tally_config *c, const tally_option *o)
-{
-    char value[TALLY_SPEC_MOST];
-
-    TALLY_TRY(tally_option_print(o, c, value, sizeof value));
-    if (value[0] && json_object_set_new(json, o->name, json_string(value)))
-        return TALLY_FAIL(FORMAT, "option %s=%s cannot be written as JSON", o->name,
-                          value);
-    return TALLY_OK;
-}
-
 json_t *tally_config_json(const tally_config *c)
 {
     json_auto_t *json = json_object();
+    char value[TALLY_SPEC_MOST];
 
-    for (const tally_option *o = tally_config_about.options; o->name; o++)
-        if (put(json, c, o)) return NULL;
+    for (const tally_option *o = tally_config_about.options; o->name; o++) {
+        if (tally_option_print(o, c, value, sizeof value)) return NULL;
+        if (!value[0] || !json_object_set_new(json, o->name, json_string(value)))
+            continue;
+        (void)TALLY_FAIL(FORMAT, "option %s=%s cannot be written as JSON", o->name,
+                         value);
+        return NULL;
+    }
     return json_incref(json);
 }
 
@@ -76,9 +73,9 @@ tally_status tally_settings_read(settings *s, const char *path,
 
 uint64_t tally_description_count(const json_t *description, const char *option)
 {
-    const json_t *options = json_object_get(description, "options");
-    const char *text = json_string_value(json_object_get(options, option));
+    const char *text =
+        tally_json_text_at(json_object_get(description, "options"), option);
     uint64_t count;
 
-    return text && tally_text_count(text, &count) ? count : 0;
+    return tally_text_count(text, &count) ? count : 0;
 }
