@@ -43,4 +43,13 @@ tally_status plan_apply(settings *s, const plan_facts *facts,
 /* Only the rules for a strategy's rounds, for a resolved run without data. */
 tally_status plan_rounds(settings *s, uint64_t steps);
 
+/* ---- store/describe.c ---- */
+
+/* *options <- all options of a prepared request, with the values of `plan`, which may be the request
+ * itself.  Those that the request leaves to the plan are null, and the keys that were given for them are
+ * added.  has_chosen: `plan` has the method that a search has found.  The caller owns *options, also after a
+ * failure. */
+tally_status plan_describe(const settings *request, const settings *plan,
+                           bool has_chosen, json_t **options);
+
 #endif

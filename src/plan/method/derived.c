@@ -1,10 +1,9 @@
 /* derived.c — the values that the rules lay below the settings. */
 
-#include "plan/method/derived.h"
-
 #include "base/option.h"
 #include "base/text.h"
 #include "plan/request/names.h"
+#include "plan/request/settings.h"
 
 #include <assert.h>
 #include <stdio.h>

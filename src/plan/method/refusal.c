@@ -6,7 +6,7 @@
 
 #include "base/aliases.h"
 #include "base/text.h"
-#include "plan/method/remedy.h"
+#include "plan/method/validation.h"
 #include "plan/request/names.h"
 #include "train/trainer.h"
 

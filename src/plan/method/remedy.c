@@ -1,9 +1,8 @@
 /* remedy.c — changes to the options of a run that resolve all their conflicts. */
 
-#include "plan/method/remedy.h"
-
 #include "base/option.h"
 #include "base/text.h"
+#include "plan/method/validation.h"
 #include "plan/plan.h"
 #include "plan/request/names.h"
 

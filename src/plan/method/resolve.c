@@ -15,7 +15,6 @@
 #include "plan/method/micro_batches.h"
 #include "plan/method/validation.h"
 #include "plan/request/names.h"
-#include "plan/request/players.h"
 #include "train/research/task/task.h"
 
 #include <stdio.h>

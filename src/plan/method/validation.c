@@ -1,7 +1,7 @@
 /* validation.c — whether the options of a run can be combined.
  *
  * This file knows no member.  It evaluates their declarations (tally/option.h);
- * advice/refusal.c words the first conflict. */
+ * refusal.c words the first conflict. */
 
 #include "plan/method/validation.h"
 

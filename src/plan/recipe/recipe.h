@@ -8,8 +8,8 @@
 #define TALLY_PLAN_RECIPE_RECIPE_H
 
 #include "plan/facts.h"
-#include "plan/method/derived.h"
 #include "plan/recipe/recipe_constants.h"
+#include "plan/request/settings.h"
 
 enum { RECIPE_REASON_MAX = 256 };
 

@@ -17,7 +17,6 @@
 #include "model/pretrained/hub/hub.h"
 #include "model/pretrained/pretrained.h"
 #include "model/tuning/adapter.h"
-#include "plan/request/players.h"
 #include "plan/request/stored_source.h"
 
 #include <errno.h>

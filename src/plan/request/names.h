@@ -37,4 +37,13 @@ tally_status tally_config_check_data(const settings *s);
 /* Replaces a path given to --data by the source that reads it.  Local. */
 tally_status tally_config_detect_data(settings *s);
 
+/* ---- players.c ---- */
+
+/* "mlp:hidden=8" of "generator=mlp:hidden=8", and of itself. */
+const char *tally_players_model(const char *value);
+
+/* Settings of models that are meant for players become keys of their game.  Returns
+ * TALLY_OPTION where it has no such players.  May be called again. */
+tally_status tally_players_assign(settings *s);
+
 #endif

@@ -6,10 +6,9 @@
  * Both become game.generator=mlp, so that a run folder has them with the game.  Players with
  * models are those options of a game whose range is GAME_MODEL. */
 
-#include "plan/request/players.h"
-
 #include "base/aliases.h"
 #include "base/text.h"
+#include "plan/request/names.h"
 #include "train/research/task/games/game.h"
 
 #include <stdio.h>

@@ -5,7 +5,6 @@
 #include "base/text.h"
 #include "data/holdout.h"
 #include "plan/request/names.h"
-#include "plan/request/players.h"
 #include "plan/request/settings.h"
 
 #include <stdio.h>

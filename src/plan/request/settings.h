@@ -48,7 +48,7 @@ typedef struct derived_value {
     const char *reason;
 } derived_value;
 
-enum { DERIVED_VALUES_MAX = 64 };
+enum { DERIVED_VALUES_MAX = 64, DERIVED_REASON_MAX = 320 };
 
 /* What is known about the job before any file is read. */
 typedef struct job_kind {
@@ -238,17 +238,6 @@ bool tally_config_is_default(const char *name, const char *value);
 /* What a number of a resolved run would be if neither a setting nor the strategy gave it. */
 double tally_settings_implied_number(const settings *s, const char *name);
 
-/* ---- keys.c ---- */
-
-typedef struct key_filter {
-    const char *only, *except; /* names, separated by spaces; NULL: no restriction */
-    bool omits_defaults;
-} key_filter;
-
-/* Gives x the keys of another spec that it lacks, if both name the same member.  Either may be NULL. */
-tally_status tally_settings_add_keys(settings *s, const setting *x, const char *other,
-                                     key_filter filter);
-
 /* ---- strategy.c ---- */
 
 /* The options that a strategy may set, by their names in tally_config; ends with NULL. */
@@ -278,5 +267,26 @@ bool tally_spec_is_word(const tally_family *family, const char *spec);
 /* one <- the first member of *spec, which then begins with the next one, or is NULL. */
 void tally_spec_take_member(const tally_family *family, const char **spec,
                             char one[TALLY_SPEC_MOST]);
+
+typedef struct key_filter {
+    const char *only, *except; /* names, separated by spaces; NULL: no restriction */
+    bool omits_defaults;
+} key_filter;
+
+/* Gives x the keys of another spec that it lacks, if both name the same member.  Either may be NULL. */
+tally_status tally_settings_add_keys(settings *s, const setting *x, const char *other,
+                                     key_filter filter);
+
+/* ---- method/derived.c ---- */
+
+/* Adds a value for the next tally_settings_resolve.  Texts are copied. */
+tally_status tally_derived_add(settings *s, derived_value value);
+
+/* Adds one on which no other option depends, and resolves only its own option again. */
+tally_status tally_derived_apply(settings *s, derived_value value);
+
+/* text <- the reasons for an option and its keys.  Returns text, or NULL if nothing is derived. */
+const char *tally_derived_reason(const settings *s, const char *option,
+                                 char text[DERIVED_REASON_MAX]);
 
 #endif

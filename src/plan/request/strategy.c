@@ -14,7 +14,7 @@
  *     layerwise   layerwise   -            -            as the trainer implies
  *     auto        chosen when the run opens: run/auto
  *
- * Whatever the user sets by its own name (--rule lion) wins over the row; see config.h.
+ * Whatever the user sets by its own name (--rule lion) wins over the row; see settings.h.
  * A strategy has no options of its own: those of its members do. */
 
 #include "plan/request/settings.h"

@@ -1,7 +1,5 @@
 /* describe.c — a request as JSON, with null for each option that it leaves to the plan. */
 
-#include "plan/store/describe.h"
-
 #include "plan/plan.h"
 #include "plan/recipe/recipe.h"
 #include "plan/request/names.h"

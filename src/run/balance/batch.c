@@ -6,7 +6,7 @@
 
 #include "base/declaration.h"
 #include "base/scalar.h"
-#include "plan/method/remedy.h"
+#include "plan/method/validation.h"
 #include "run/balance/balance.h"
 #include "run/balance/global_batch.h"
 #include "run/footprint.h"

@@ -60,4 +60,29 @@ tally_status tally_config_read(tally_run *run, const char *path,
                                const json_t *description,
                                bool (*wants)(const char *name));
 
+/* ---- precision.c ---- */
+
+/* If the precision is still automatic, replaces it by the fastest that all ranks have, and
+ * says which.  Returns the first failure, `earlier` included.  Collective. */
+tally_status tally_precision_agree(tally_run *run, tally_status earlier);
+
+/* ---- preflight.c ---- */
+
+/* Returns TALLY_OPTION when a member would refuse its own options once the data is read.
+ * Local. */
+tally_status tally_preflight_check_options(const tally_config *o);
+
+/* Returns TALLY_OPTION when the comm is not what the options ask for, or when a member
+ * would refuse its number of ranks.  Local. */
+tally_status tally_preflight_check_ranks(const tally_config *o, const tally_comm *c);
+
+/* ---- unused.c ---- */
+
+/* Whether no selected member reads the option, or one declares that it ignores it. */
+bool tally_option_is_ignored(const tally_selection *s, const tally_choice *x);
+
+/* Warns run->observer, on rank 0, of each option that differs from its default and that
+ * nothing in the opened run reads.  Local. */
+void tally_unused_warn(const tally_run *run);
+
 #endif

@@ -3,11 +3,10 @@
  * The choice follows from the instructions of the CPUs, never from a timing.  The run
  * records the result and not the word, so it keeps its precision on any other CPU. */
 
-#include "run/config/precision.h"
+#include "model/precision/precision.h"
 
 #include "base/declaration.h"
 #include "comm/collective/blocking.h"
-#include "model/precision/precision.h"
 #include "run/config/config.h"
 #include "train/common/observer.h"
 

@@ -1,17 +1,16 @@
 /* unused.c — warnings about options that have no effect on a run.
  *
- * validation.c refuses a component that nothing would use.  What is left here are settings
+ * plan/method/validation.c refuses a component that nothing would use.  What is left here are settings
  * that one choice reads and its alternatives do not, such as the learning rate under ADMM
  * or FedProx's pull under FedAvg.  A comparison of methods passes the same settings to
  * all of them, and stored runs hold them, so they are warnings and not errors. */
-
-#include "run/config/unused.h"
 
 #include "base/option.h"
 #include "base/spec/pairs.h"
 #include "base/text.h"
 #include "model/net.h"
 #include "plan/request/names.h"
+#include "run/config/config.h"
 #include "train/common/observer.h"
 
 #include <stdio.h>

@@ -11,7 +11,7 @@
 #include "base/digits.h"
 #include "base/text.h"
 #include "plan/method/micro_batches.h"
-#include "plan/method/remedy.h"
+#include "plan/method/validation.h"
 #include "run/setup/batch_norm.h"
 #include "train/trainer.h"
 

@@ -1,7 +1,5 @@
 /* facts.c — gathers the facts of a plan from a run. */
 
-#include "plan/facts.h"
-
 #include "comm/nodes.h"
 #include "comm/transport/mpi/launcher.h"
 #include "data/graph/graph.h"
@@ -10,7 +8,7 @@
 #include "data/tabular/blocks/dense_table.h"
 #include "model/net.h"
 #include "plan/recipe/sparse.h"
-#include "run/plan/facts.h"
+#include "run/plan/request.h"
 #include "run/setup/batch_norm.h"
 #include "run/setup/transfer.h"
 #include "train/common/learner/batch_statistics.h"

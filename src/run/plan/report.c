@@ -1,7 +1,5 @@
 /* report.c — what a run says about its plan. */
 
-#include "run/plan/report.h"
-
 #include "base/spec/pairs.h"
 #include "base/text.h"
 #include "comm/two_level.h"
@@ -9,6 +7,7 @@
 #include "plan/corrections/admm_layout.h"
 #include "plan/request/settings.h"
 #include "run/internals.h"
+#include "run/plan/request.h"
 #include "run/setup/batch_norm.h"
 #include "train/common/observer.h"
 

@@ -8,7 +8,7 @@
 #include "optim/optimizer/rule.h"
 #include "optim/prox/prox.h"
 #include "optim/schedule/schedule.h"
-#include "plan/method/derived.h"
+#include "plan/request/settings.h"
 #include "run/balance/global_batch.h"
 #include "run/config/config.h"
 #include "run/footprint.h"

@@ -24,7 +24,7 @@
 #include "run/health/recipe_differences.h"
 #include "run/internals.h"
 #include "run/method.h"
-#include "run/plan/report.h"
+#include "run/plan/request.h"
 #include "run/rows/sharded_table.h"
 #include "run/training/cycles.h"
 #include "run/training/score.h"

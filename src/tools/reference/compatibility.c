@@ -11,7 +11,7 @@
 #include "plan/method/traits.h"
 #include "plan/method/validation.h"
 #include "plan/request/settings.h"
-#include "run/config/unused.h"
+#include "run/config/config.h"
 #include "tools/reference/launcher_table.h"
 
 #include <string.h>

@@ -5,7 +5,7 @@
 
 #include "base/spec/pairs.h"
 #include "plan/request/names.h"
-#include "run/config/unused.h"
+#include "run/config/config.h"
 #include "tools/report/folder.h"
 
 #include <stdio.h>

@@ -11,8 +11,8 @@
 #include "base/option.h"
 #include "cli/elastic/channel.h"
 #include "model/pretrained/hub/hub.h"
+#include "plan/plan.h"
 #include "plan/request/names.h"
-#include "plan/store/describe.h"
 
 #include <stdio.h>
 #include <string.h>
