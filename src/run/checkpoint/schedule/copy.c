@@ -44,7 +44,7 @@ bool checkpoint_copy_take(checkpoint_copy *copy, const tally_checkpoint *what,
     tally_part *parts = duplicate(&c, what->parts, what->part_count * sizeof *parts);
 
     copy->what = *what;
-    copy->what.parts = parts;
+    copy->what.parts = copy->parts = parts;
     copy->what.w = duplicate(&c, what->w, what->layout->length * sizeof *what->w);
     if (what->kept)
         copy->what.buffers =

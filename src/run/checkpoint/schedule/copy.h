@@ -9,6 +9,7 @@
 /* Zeroed, it is empty: what.step is 0. */
 typedef struct checkpoint_copy {
     tally_checkpoint what;
+    tally_part *parts;  /* those of `what` */
     tally_arena memory; /* of all that training changes; the rest stays borrowed */
 } checkpoint_copy;
 
