@@ -75,6 +75,7 @@ static void add_lead(recipe *r, bool is_dense)
 static bool compensate_delay(recipe *r)
 {
     if (!r->has[CAP_synchronous] || r->has[CAP_no_feedback] ||
+        (r->has[CAP_scaled_signs] && !r->has[CAP_coarse_messages]) ||
         !tally_options_find(plan_choice(r, "rule")->member, "nu"))
         return false;
     if (r->has[CAP_scaled_signs])
