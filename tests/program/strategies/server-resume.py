@@ -17,7 +17,7 @@ MPIEXEC = shlex.split(os.environ.get("MPIEXEC", ""))
 TRAIN = [TALLY, "train", "--threads", "1", "--quiet", "--json"]
 ROWS = 640
 # Each row has a feature of its own, whose weight shows how often it was used.
-ONE_HOT = "--data libsvm:train=rows.svm --validate 0 --model mlp:hidden=none --batch-size 4 --precision float"
+ONE_HOT = "--data libsvm:train=rows.svm,scale=none --validate 0 --model mlp:hidden=none --batch-size 4 --precision float"
 DIGITS = "--data digits --model.hidden 8 --strategy async"
 ENDLESS = f"{DIGITS} --trainer.nap 0.02 --checkpoint-every 10 --steps 1000000 --output run"
 
