@@ -12,6 +12,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 /* ---- classes ---- */
 
@@ -36,11 +37,6 @@ static tally_option_class declared_class(const tally_choice *c, const char *name
             if (tally_substring_is(word, words[i])) return (tally_option_class)i;
     }
     return otherwise;
-}
-
-tally_option_class changes_class_of_key(const tally_choice *c, const char *key)
-{
-    return declared_class(c, key, tally_option_resume_of(c->option->name).keys);
 }
 
 bool changes_share_state(const tally_about *a, const tally_about *b)
@@ -105,8 +101,41 @@ typedef struct comparison {
     option_changes *changes;
     const tally_choice *now;
     const char *stored;
+    const settings *settings;
+    const json_t *schema;
     bool differs;
 } comparison;
+
+static bool is_count(const char *text, json_int_t count)
+{
+    uint64_t given;
+
+    return tally_text_count(text, &given) && given == (uint64_t)count;
+}
+
+/* Whether the value says what the run has inferred, or was told in another way. */
+static bool agrees(const char *key, const char *value, const json_t *schema)
+{
+    const json_t *label = json_object_get(schema, "label");
+    const bool has_classes = !label || json_object_get(label, "words");
+
+    if (strcmp(key, "regression") == 0)
+        return strcmp(value, has_classes ? "true" : "false") != 0;
+    if (strcmp(key, "features") == 0)
+        return is_count(value, json_integer_value(json_object_get(schema, "features")));
+    if (strcmp(key, "label") != 0 && (strcmp(key, "target") != 0 || has_classes))
+        return false;
+    return strcasecmp(value, tally_json_text_at(label, "name")) == 0 ||
+           is_count(value, json_integer_value(json_object_get(schema, "at")) + 1);
+}
+
+static bool is_typed(const comparison *c, const char *key)
+{
+    const char *stored = tally_settings_stored(c->settings, c->now->option->name),
+               *value = tally_settings_key(c->settings, c->now, key).at;
+
+    return stored && value && value != tally_spec_value(c->now->member, stored, key).at;
+}
 
 static void note(comparison *c, tally_option_class defines, const char *key,
                  const char *before, const char *after)
@@ -116,6 +145,9 @@ static void note(comparison *c, tally_option_class defines, const char *key,
     option_changes *all = c->changes;
 
     c->differs = true;
+    if (defines == TALLY_DEFINES_START && key && is_typed(c, key) &&
+        !agrees(key, after, c->schema))
+        changes_add(&all->start, option, key, before, after);
     if (defines == TALLY_DEFINES_PROBLEM) {
         changes_add(&all->problem, option, key, before, after);
     } else if (defines == TALLY_DEFINES_METHOD) {
@@ -145,7 +177,8 @@ static void compare_keys(comparison *c, const char *spec)
     for (const tally_option *o = are_valid ? member->options : NULL; o && o->name;
          o++) {
         const tally_option *old = tally_options_find(old_member, o->name);
-        const tally_option_class defines = changes_class_of_key(c->now, o->name);
+        const tally_option_class defines = declared_class(
+            c->now, o->name, tally_option_resume_of(c->now->option->name).keys);
 
         if (old && !tally_option_print(old, old_keys, before, sizeof before) &&
             !tally_option_print(o, keys, after, sizeof after) &&
@@ -192,7 +225,8 @@ static bool compare(option_changes *changes, const settings *s,
 {
     const json_t *options = json_object_get(description, "options");
     comparison c = {changes, tally_selection_option(&s->selection, o->name),
-                    tally_json_text_at(options, o->name)};
+                    tally_json_text_at(options, o->name), s,
+                    json_object_get(description, "schema")};
     const tally_option_class defines =
         declared_class(tally_selection_option(&s->selection, "trainer"), o->name,
                        tally_option_resume_of(o->name).value);
@@ -214,6 +248,20 @@ static bool compare(option_changes *changes, const settings *s,
 bool changes_has(const settings *s, const json_t *description, const char *option)
 {
     return compare(&(option_changes){0}, s, description, tally_settings_option(option));
+}
+
+/* The initial weights and the schema of the data are decided once, when a run begins.  Without a stored
+ * schema, the source infers it again. */
+tally_status changes_refuse_ignored(const settings *s, const char *folder,
+                                    const json_t *description)
+{
+    option_changes changes = {0};
+
+    compare(&changes, s, description, tally_settings_option("model"));
+    if (json_object_get(description, "schema"))
+        compare(&changes, s, description, tally_settings_option("data"));
+    return changes.start.text[0] ? changes_refuse(&changes.start, folder, description)
+                                 : TALLY_OK;
 }
 
 /* Such a server counts its updates, not the steps, so the optimizer's bias correction differs. */

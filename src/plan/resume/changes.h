@@ -3,10 +3,10 @@
  *     an option defines   a change
  *     the method          keeps the weights and the step, and resets the state of that component
  *     the problem         is refused if the checkpoint does not fit; otherwise it resets the optimizer
- *     the start           is refused, since it could have no effect (ignored_flags.c)
+ *     the start           is refused, since it could have no effect
  *     nothing             takes effect
  *
- * config/traits.c has the class of each option, and the default for its keys.  A member declares the
+ * method/traits.c has the class of each option, and the default for its keys.  A member declares the
  * exceptions, as in "defines start label scale"; a trainer may also name an option of the run.  All
  * functions are local. */
 
@@ -26,14 +26,12 @@ typedef struct change_list {
 } change_list;
 
 typedef struct option_changes {
-    change_list method, problem;
+    change_list method, problem, start;
     change_list rate; /* the learning rate and its schedule */
     /* Parts of a checkpoint, separated by spaces: those to reset, and those that continue if their
      * arrays still fit. */
     char reset[CHANGES_TEXT_MAX], altered[CHANGES_TEXT_MAX];
 } option_changes;
-
-tally_option_class changes_class_of_key(const tally_choice *c, const char *key);
 
 /* Whether the state of either optimizer means the same to the other.  They may be NULL. */
 bool changes_share_state(const tally_about *a, const tally_about *b);
@@ -44,6 +42,10 @@ bool changes_has(const settings *s, const json_t *description, const char *optio
 /* Data may move, so its options count only if has_other_data. */
 option_changes changes_find(const settings *s, const json_t *description,
                             bool has_other_data);
+
+/* Returns TALLY_MISMATCH if a flag changes a key that defines the start. */
+tally_status changes_refuse_ignored(const settings *s, const char *folder,
+                                    const json_t *description);
 
 /* key may be NULL. */
 void changes_add(change_list *l, const char *option, const char *key,

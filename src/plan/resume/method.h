@@ -22,4 +22,7 @@ bool method_has_strategy(const json_t *description, const json_t *flags,
  * hold.  Returns TALLY_MISMATCH if the new trainer's steps mean something else. */
 tally_status method_change(const resumed_request *r, const char *folder);
 
+/* stored_keys.c: puts the stored keys before those of x's spec.  flags: the earlier ones, or NULL. */
+tally_status stored_keys_keep(settings *s, const setting *x, const json_t *flags);
+
 #endif

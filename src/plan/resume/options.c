@@ -6,7 +6,7 @@
  *     it repeats a stored flag           nothing, so the values derived from it stay; but if a flag that
  *                                        used to override it is gone, it counts as changed
  *     it names the stored member again   sets its keys, and resets some that an earlier flag gave (stored_keys.c)
- *     otherwise                          overrides the stored option, unless ignored_flags.c refuses that;
+ *     otherwise                          overrides the stored option, unless changes.c refuses that;
  *                                        method.c has the options that are then derived again */
 
 #include "base/declaration.h"
@@ -20,7 +20,6 @@
 #include "plan/method/validation.h"
 #include "plan/plan.h"
 #include "plan/request/names.h"
-#include "plan/resume/flags.h"
 #include "plan/resume/method.h"
 #include "plan/resume/repeated.h"
 #include "plan/resume/resume.h"

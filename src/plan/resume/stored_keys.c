@@ -4,7 +4,7 @@
 #include "base/text.h"
 #include "data/json.h"
 #include "plan/request/names.h"
-#include "plan/resume/flags.h"
+#include "plan/resume/method.h"
 
 #include <stdio.h>
 #include <string.h>

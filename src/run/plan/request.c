@@ -4,7 +4,7 @@
 
 #include "plan/method/micro_batches.h"
 #include "plan/plan.h"
-#include "plan/resume/flags.h"
+#include "plan/resume/changes.h"
 #include "run/checkpoint/description.h"
 #include "run/config/config.h"
 #include "run/footprint.h"
@@ -53,7 +53,7 @@ tally_status request_prepare_resumed(settings *request, const char *folder,
 {
     TALLY_TRY(resume_command(request, folder, description));
     TALLY_TRY(check_start(request));
-    return ignored_flags_refuse(request, folder, description);
+    return changes_refuse_ignored(request, folder, description);
 }
 
 bool request_gives_optimizer_or_rate(const settings *s)
