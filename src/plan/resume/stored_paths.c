@@ -35,6 +35,46 @@ static const struct path_keys {
     {"start",   "-"                                                                  },
 };
 
+/* Some keys also take a name or a number. */
+static bool is_path(const char *key, tally_substring value)
+{
+    char text[TALLY_PATH_MOST];
+
+    snprintf(text, sizeof text, "%.*s", (int)value.length, value.at);
+    return !fnmatch("@(-|train|file|dir|path)", key, FNM_EXTMATCH) ||
+           (strpbrk(text, "/.") && !tally_text_real(text, &(double){0}));
+}
+
+/* The values of path_keys in an option or a flag.  With only_certain, those that look like a path. */
+static flag_paths find_paths(const char *name, const char *value, bool only_certain)
+{
+    const char *dot = strchr(name, '.');
+    flag_paths found = {0};
+    char key[TALLY_FLAG_MOST];
+
+    for (size_t i = 0; i < sizeof path_keys / sizeof *path_keys; i++) {
+        tally_substring keys = {path_keys[i].keys, strlen(path_keys[i].keys)}, word;
+
+        while (tally_config_field_is_of(name, path_keys[i].option) &&
+               tally_substring_next(&keys, &word)) {
+            snprintf(key, sizeof key, "%.*s", (int)word.length, word.at);
+            const bool is_whole = dot || *key == '-';
+            const tally_substring path = is_whole
+                                             ? (tally_substring){value, strlen(value)}
+                                             : tally_spec_value(NULL, value, key);
+
+            if (!path.length || (dot && strcmp(dot + 1, key) != 0) ||
+                (only_certain && !is_path(key, path)) || found.count == FLAG_PATHS_MAX)
+                continue;
+            snprintf(found.at[found.count].key, sizeof key, "%s", is_whole ? "" : key);
+            found.at[found.count++].value = path;
+        }
+    }
+    return found;
+}
+
+/* ---- the paths in a description ---- */
+
 void stored_paths_record(json_t *description)
 {
     char directory[TALLY_PATH_MOST];
@@ -78,19 +118,22 @@ static bool is_name(const char *key, tally_substring value, const char *path)
 {
     struct stat info;
 
-    return key && !fnmatch("@(labels|split|template)", key, FNM_EXTMATCH) &&
+    return !fnmatch("@(labels|split|template)", key, FNM_EXTMATCH) &&
            !memchr(value.at, '/', value.length) && stat(path, &info) == 0 &&
            S_ISDIR(info.st_mode);
 }
 
+/* Resolving one path moves the others, so each is looked up in the present spec. */
 static tally_status resolve(json_t *options, const char *directory, const char *option,
-                            const char *key, tally_substring value)
+                            const char *key)
 {
     const char *stored = tally_json_text_at(options, option);
+    const tally_substring value = *key ? tally_spec_value(NULL, stored, key)
+                                       : (tally_substring){stored, strlen(stored)};
     char path[TALLY_PATH_MOST];
 
     if (!find(directory, value, path) || is_name(key, value, path)) return TALLY_OK;
-    const bool needs_brackets = key && strchr(path, ',') && value.at[-1] != '(';
+    const bool needs_brackets = *key && strchr(path, ',') && value.at[-1] != '(';
     json_t *spec = json_sprintf("%.*s%s%s%s%s", (int)(value.at - stored), stored,
                                 needs_brackets ? "(" : "", path,
                                 needs_brackets ? ")" : "", value.at + value.length);
@@ -100,117 +143,57 @@ static tally_status resolve(json_t *options, const char *directory, const char *
                : TALLY_FAIL(MEMORY, "no memory for the path %s", path);
 }
 
-typedef struct visitor {
-    stored_paths_visitor call;
-    const void *context;
-} visitor;
-
-static tally_status report(const visitor *v, const char *option, const char *key,
-                           tally_substring value)
-{
-    char path[TALLY_PATH_MOST];
-
-    TALLY_TRY(tally_path(path, "%.*s", (int)value.length, value.at));
-    return is_name(key, value, path) ? TALLY_OK
-                                     : v->call(v->context, option, key, path);
-}
-
-/* Reports each path to the visitor; without one, resolves it. */
-static tally_status visit(const json_t *description, const char *directory,
-                          const visitor *v)
-{
-    json_t *options = json_object_get(description, "options");
-    char key[TALLY_FLAG_MOST];
-
-    for (size_t i = 0; i < sizeof path_keys / sizeof *path_keys; i++) {
-        const struct path_keys *p = &path_keys[i];
-        tally_substring keys = {p->keys, strlen(p->keys)}, word;
-
-        while (tally_substring_next(&keys, &word)) {
-            const char *stored = tally_json_text_at(options, p->option),
-                       *k = *word.at == '-' ? NULL : key;
-
-            snprintf(key, sizeof key, "%.*s", (int)word.length, word.at);
-            const tally_substring value = k ? tally_spec_value(NULL, stored, k)
-                                            : (tally_substring){stored, strlen(stored)};
-
-            if (value.length)
-                TALLY_TRY(v ? report(v, p->option, k, value)
-                            : resolve(options, directory, p->option, k, value));
-        }
-    }
-    return TALLY_OK;
-}
-
 tally_status stored_paths_resolve(json_t *description)
 {
-    const char *directory = tally_json_text_at(description, "directory");
+    const char *directory = tally_json_text_at(description, "directory"), *option;
+    json_t *options = json_object_get(description, "options"), *spec;
 
     /* Private files are not those of another host. */
     if (!*directory || json_object_get(json_object_get(description, "files"), "hosts"))
         return TALLY_OK;
-    return visit(description, directory, NULL);
+    json_object_foreach(options, option, spec)
+    {
+        const flag_paths paths =
+            find_paths(option, tally_json_text_at(options, option), false);
+
+        for (size_t i = 0; i < paths.count; i++)
+            TALLY_TRY(resolve(options, directory, option, paths.at[i].key));
+    }
+    return TALLY_OK;
 }
 
 tally_status stored_paths_visit(const json_t *description, stored_paths_visitor call,
                                 const void *context)
 {
-    return visit(description, NULL, &(visitor){call, context});
+    json_t *options = json_object_get(description, "options"), *spec;
+    char path[TALLY_PATH_MOST];
+    const char *option;
+
+    json_object_foreach(options, option, spec)
+    {
+        const flag_paths paths =
+            find_paths(option, tally_json_text_at(options, option), false);
+
+        for (size_t i = 0; i < paths.count; i++) {
+            const tally_substring value = paths.at[i].value;
+
+            TALLY_TRY(tally_path(path, "%.*s", (int)value.length, value.at));
+            if (!is_name(paths.at[i].key, value, path))
+                TALLY_TRY(call(context, option, paths.at[i].key, path));
+        }
+    }
+    return TALLY_OK;
 }
 
 /* ---- the paths in a flag ---- */
 
-/* Some keys also take a name or a number. */
-static bool is_path(const char *key, tally_substring value)
-{
-    char text[TALLY_PATH_MOST];
-
-    if (!value.length) return false;
-    snprintf(text, sizeof text, "%.*s", (int)value.length, value.at);
-    return !fnmatch("@(-|train|file|dir|path)", key, FNM_EXTMATCH) ||
-           (strpbrk(text, "/.") && !tally_text_real(text, &(double){0}));
-}
-
 /* --data, --model and --adapter take a path in place of a spec. */
-static bool is_bare_path(const char *name, const char *value)
-{
-    return tally_config_field_is_of(name, "data model adapter") && !strchr(name, '.') &&
-           !tally_spec_member(tally_settings_family(name), value);
-}
-
-static void add_path(flag_paths *found, const char *key, tally_substring value)
-{
-    if (found->count == FLAG_PATHS_MAX) return;
-    snprintf(found->at[found->count].key, sizeof found->at->key, "%s", key);
-    found->at[found->count++].value = value;
-}
-
 flag_paths stored_paths_of_flag(const char *name, const char *value)
 {
-    const tally_substring whole = {value, strlen(value)};
-    const char *dot = strchr(name, '.');
-    flag_paths found = {0};
-    char key[TALLY_FLAG_MOST];
-
-    if (is_bare_path(name, value)) {
-        add_path(&found, "", whole);
-        return found;
-    }
-    for (size_t i = 0; i < sizeof path_keys / sizeof *path_keys; i++) {
-        tally_substring keys = {path_keys[i].keys, strlen(path_keys[i].keys)}, word;
-
-        while (tally_config_field_is_of(name, path_keys[i].option) &&
-               tally_substring_next(&keys, &word)) {
-            snprintf(key, sizeof key, "%.*s", (int)word.length, word.at);
-            const bool is_whole = dot || *key == '-';
-            const tally_substring path =
-                is_whole ? whole : tally_spec_value(NULL, value, key);
-
-            if ((!dot || strcmp(dot + 1, key) == 0) && is_path(key, path))
-                add_path(&found, is_whole ? "" : key, path);
-        }
-    }
-    return found;
+    if (tally_config_field_is_of(name, "data model adapter") && !strchr(name, '.') &&
+        !tally_spec_member(tally_settings_family(name), value))
+        return (flag_paths){1, {{"", {value, strlen(value)}}}};
+    return find_paths(name, value, true);
 }
 
 bool stored_paths_exist(const char *name, const char *value)

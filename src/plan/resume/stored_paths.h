@@ -17,7 +17,7 @@ void stored_paths_record(json_t *description);
 /* Makes a path in the options absolute if only the recorded directory has it. */
 tally_status stored_paths_resolve(json_t *description);
 
-/* key is NULL if the option itself is the path. */
+/* key is "" if the option itself is the path. */
 typedef tally_status (*stored_paths_visitor)(const void *context, const char *option,
                                              const char *key, char *path);
 

@@ -143,8 +143,8 @@ tally_status outputs_check_value(const char *output, const char *value)
 static tally_status check_stored(const void *output, const char *option,
                                  const char *key, char *path)
 {
-    const bool is_data = key && strcmp(option, "data") == 0 &&
-                         !matches("@(tokenizer|bpe|pretrained)", key);
+    const bool is_data =
+        strcmp(option, "data") == 0 && !matches("@(tokenizer|bpe|pretrained)", key);
 
     return check_path(output, path,
                       !is_data                  ? model_files
