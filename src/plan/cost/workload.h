@@ -41,6 +41,9 @@ typedef struct workload {
 /* The seconds of a step, without Muon's orthogonalization. */
 double workload_step(const workload *w, double batch, double micro_batches);
 
+/* The same with the batch of these options. */
+double workload_step_of(const workload *w, const tally_config *o);
+
 /* Scales the times for a rank that needs `factor` times as long. */
 void workload_scale(workload *w, double factor);
 

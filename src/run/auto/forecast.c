@@ -289,7 +289,7 @@ static void take_load(run_forecast *f, const tally_run *run, double gradient)
 
     if (shares && shares->counts[0])
         gradient *= (double)run->sampler.batch / (double)shares->counts[0];
-    f->load = workload_of_steps(run, gradient, 0);
+    f->load = workload_of_steps(run, gradient);
     if (workload_add_update(&f->load, run, workload_rates(run))) tally_error_clear();
 }
 

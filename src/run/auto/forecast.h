@@ -33,6 +33,10 @@ void forecast_begin(run_forecast *f, tally_run *run);
 /* Prints the forecast messages for a dry run, from a few gradients and the cost model. */
 void forecast_without_steps(run_forecast *f, const tally_run *run);
 
+/* suggestion.c: tells the observer of --strategy auto if rank 0 of a finished run has waited for other hosts
+ * during more than half of its training time.  given: what the user said; resolved. */
+void auto_suggest(const tally_run *run, const settings *given);
+
 /* Null if there was none; owned by the caller. */
 json_t *forecast_json(const run_forecast *f);
 

@@ -20,16 +20,6 @@
 
 #include <stdlib.h>
 
-void auto_allow_fewer_hosts(settings *request)
-{
-    request->job.allows_fewer_hosts = true;
-}
-
-bool auto_allows_fewer_hosts(const tally_run *run)
-{
-    return run->config && ((const settings *)run->config)->job.allows_fewer_hosts;
-}
-
 static tally_comm *job_of(const tally_run *run)
 {
     return run_internals_of(run) ? run_internals_of(run)->job_comm : NULL;

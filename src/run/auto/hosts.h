@@ -1,6 +1,6 @@
 /* hosts.h — places a run on the ranks of its job: on fewer hosts, or with its servers spread.
  *
- *     auto_allow_fewer_hosts    tally_run_open    unless auto_is_idle: train    auto_rejoin
+ *     job.allows_fewer_hosts    tally_run_open    unless auto_is_idle: train    auto_rejoin
  *
  * run->comm then has only the ranks that train. */
 
@@ -10,10 +10,6 @@
 #include "tally/run.h"
 
 #include "plan/request/settings.h"
-
-/* For a request or a run with settings, whose caller follows the steps above.  Local. */
-void auto_allow_fewer_hosts(settings *request);
-bool auto_allows_fewer_hosts(const tally_run *run);
 
 /* Whether this rank stays out.  Its run has no model. */
 bool auto_is_idle(const tally_run *run);

@@ -4,9 +4,9 @@
 
 #include "base/declaration.h"
 #include "plan/method/auto_options.h"
-#include "run/auto/hosts.h"
 #include "run/auto/timing.h"
 #include "run/auto/workload.h"
+#include "run/config/config.h"
 #include "run/internals.h"
 #include "train/trainer.h"
 
@@ -28,7 +28,8 @@ auto_conditions auto_conditions_of(const settings *request, const tally_run *run
         .comm = stages == 1 && run->comm->topology ? run->comm : NULL,
         .base = auto_is_async(request) ? AUTO_SERVER : AUTO_EXACT,
         .may_drop_hosts =
-            auto_allows_fewer_hosts(run) && auto_suits_fewer_hosts(request) &&
+            run_settings(run)->job.allows_fewer_hosts &&
+            auto_suits_fewer_hosts(request) &&
             !tally_provides(&run->comm->ops->about, NULL, "virtual_ranks")};
 }
 
@@ -100,8 +101,7 @@ sim_charges auto_charges(const tally_run *run)
     job.network.protocol = TALLY_PROTOCOL_RDMA;
     if (job.network.ranks > 1 && plan_step_cost(job, &cost)) tally_error_clear();
     memset(job.network.link, 0, sizeof job.network.link);
-    const double update =
-        workload_step(w, (double)o->batch, fmax((double)o->accumulate, 1));
+    const double update = workload_step_of(w, o);
     const double muon = auto_orthogonalization_seconds(w, w->per_flop, &job, false);
 
     if (!tally_provides(&run->trainer->about, NULL, "server_ranks"))

@@ -1,9 +1,8 @@
 /* suggestion.c — the last line of a run that has mostly waited for the network. */
 
-#include "run/auto/suggestion.h"
-
 #include "plan/method/auto_options.h"
 #include "run/auto/auto.h"
+#include "run/auto/forecast.h"
 #include "train/common/observer.h"
 
 #include <math.h>

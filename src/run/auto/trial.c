@@ -163,7 +163,7 @@ static tally_status measure(trial *t)
     run->after_step = after_step;
     const tally_status status = run->trainer->train(run);
 
-    if (t->taken) *t->result = workload_of_steps(run, t->step_seconds, 0);
+    if (t->taken) *t->result = workload_of_steps(run, t->step_seconds);
     return status;
 }
 

@@ -187,7 +187,7 @@ double workload_sleep(const tally_run *run)
     return trainer_key(run, "nap") / sim_speed_of(run->comm);
 }
 
-workload workload_of_steps(const tally_run *run, double gradient, double update)
+workload workload_of_steps(const tally_run *run, double gradient)
 {
     const tally_config *o = run->options;
     const double batch = (double)o->batch, sleep = fmin(workload_sleep(run), gradient);
@@ -197,7 +197,7 @@ workload workload_of_steps(const tally_run *run, double gradient, double update)
                                                     : w.rows / run->workers / batch);
 
     workload_scale(&w, work > 0 ? (gradient - sleep) / work : 0);
-    w.update = update + sleep;
+    w.update = sleep;
     return w;
 }
 
@@ -332,8 +332,7 @@ tally_status workload_measure(const tally_run *run, double samples, rank_rates r
     if (run_will_cache_features(run)) cache_features(run, per_flop, w);
     TALLY_TRY(workload_add_update(w, run, rates));
     w->update += workload_sleep(run);
-    const double step = workload_step(w, (double)run->options->batch,
-                                      fmax((double)run->options->accumulate, 1));
+    const double step = workload_step_of(w, run->options);
 
     if (step > 0)
         w->late.excess *= 1 - w->update / step; /* only gradients were timed */

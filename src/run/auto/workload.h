@@ -24,7 +24,7 @@ rank_rates workload_rates(const tally_run *run);
 workload workload_of_model(const tally_run *run);
 
 /* The workload of an open run whose steps take so long, at its own batch size. */
-workload workload_of_steps(const tally_run *run, double gradient, double update);
+workload workload_of_steps(const tally_run *run, double gradient);
 
 /* Times gradients of an open run without a pipeline, on about so many samples in all.  Its weights
  * and buffers stay as they are.  A network that is only described gets the speed of a matrix product. */

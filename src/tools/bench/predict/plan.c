@@ -165,7 +165,7 @@ static tally_status time_step(const planner *m, tally_run *run)
     const double batch = (double)run->options->batch;
 
     if (p->is_compute_given) {
-        p->work = workload_of_steps(run, p->compute, 0);
+        p->work = workload_of_steps(run, p->compute);
         return p->clock ? workload_add_update(&p->work, run, bench_assumed_rates(p))
                         : TALLY_OK;
     }

@@ -95,7 +95,7 @@ tally_status scaling_request_read(void *request, const settings *given)
     if (network->hosts) TALLY_TRY(read_hosts(network, &r->hosts));
     if (r->baseline_text) TALLY_TRY(bench_compare_check_baseline(r->baseline_text));
     TALLY_TRY(open_candidate(r, NULL, NULL, &r->job));
-    auto_allow_fewer_hosts(&r->job.given);
+    r->job.given.job.allows_fewer_hosts = true;
     /* One host trains without the method, unless the other options depend on it. */
     if (!r->baseline_text &&
         (tally_settings_given(given, "strategy") ||

@@ -58,7 +58,7 @@ static tally_status set_options(bench *b, int ranks, tally_run *run)
     TALLY_TRY(strategies_nap_set(b->nap, &request, &b->sleeps));
     TALLY_TRY(tally_settings_check(&request, ranks, false));
     TALLY_TRY(request_hand_over(&request, run, NULL));
-    auto_allow_fewer_hosts(run->config);
+    run_settings(run)->job.allows_fewer_hosts = true;
     return TALLY_OK;
 }
 
