@@ -359,15 +359,6 @@ tally_status resume_command(settings *s, const char *folder, const json_t *descr
     return TALLY_OK;
 }
 
-static tally_status keep_global_batch(settings *s, const json_t *description, int ranks)
-{
-    resumed_batch batch;
-
-    request_read_stored_batch(s, description, &batch);
-    TALLY_TRY(request_fit_stored_batch(s, &batch, ranks, s));
-    return plan_resolve(s);
-}
-
 /* The stored options that no longer hold if a program no longer sets a flag. */
 static const struct dependents {
     const char *flag, *options;
@@ -378,15 +369,13 @@ static const struct dependents {
     {"aggregate", "exchange"                                              },
 };
 
-tally_status request_resume_program(settings *s, const char *folder,
-                                    const json_t *description, int ranks)
+/* A program states all its settings again, so one that it omits is derived again, as is what followed from it. */
+static void forget_omitted(const settings *s, json_t *stored, json_t *kept)
 {
-    json_auto_t *kept = json_deep_copy(description);
-    json_t *stored = stored_flags(description), *value;
     char option[TALLY_LABEL_MOST];
     const char *name;
+    json_t *value;
 
-    if (!kept) return TALLY_FAIL(MEMORY, "no memory for the options");
     json_object_foreach(stored, name, value)
     {
         /* The derived keys of these options shape the checkpoint. */
@@ -401,22 +390,28 @@ tally_status request_resume_program(settings *s, const char *folder,
         if (json_object_get(stored, dependents[i].flag) &&
             !tally_settings_given(s, dependents[i].flag))
             method_forget(kept, dependents[i].options);
-    TALLY_TRY(apply_flags(s, folder, kept));
-    return keep_global_batch(s, description, ranks);
 }
 
-/* The supervisor of an elastic job may choose the threads for its present hosts. */
-tally_status request_continue(settings *request, const char *folder,
-                              const json_t *description, int ranks)
+tally_status resume_opening_run(settings *s, const char *folder,
+                                const json_t *description, int ranks)
 {
-    json_auto_t *changed = json_pack("{s:n}", "threads");
+    json_t *stored = stored_flags(description);
+    json_auto_t *kept = json_deep_copy(description);
+    /* The supervisor of an elastic job may choose the threads for its present hosts. */
+    json_auto_t *threads = json_pack("{s:n}", "threads");
+    resumed_batch batch;
 
-    if (!changed) return TALLY_FAIL(MEMORY, "no memory for the options");
-    if (stored_flags(description))
-        TALLY_TRY(keep_flags(request, stored_flags(description)));
-    TALLY_TRY(
-        load_options(request, folder, description, stored_flags(description), changed));
-    return keep_global_batch(request, description, ranks);
+    if (!kept || !threads) return TALLY_FAIL(MEMORY, "no memory for the options");
+    if (request_is_of_program(s)) {
+        forget_omitted(s, stored, kept);
+        TALLY_TRY(apply_flags(s, folder, kept));
+    } else {
+        if (stored) TALLY_TRY(keep_flags(s, stored));
+        TALLY_TRY(load_options(s, folder, description, stored, threads));
+    }
+    request_read_stored_batch(s, description, &batch);
+    TALLY_TRY(request_fit_stored_batch(s, &batch, ranks, s));
+    return plan_resolve(s);
 }
 
 bool request_overrides(const settings *request, const char *name)

@@ -16,15 +16,16 @@ tally_status request_keep_flags(settings *request);
 tally_status resume_command(settings *request, const char *folder,
                             const json_t *description);
 
-/* The same for a rank's run that was handed a new request, and then finds that this very request
- * has already begun: none of its flags overrides a stored option. */
-tally_status request_continue(settings *s, const char *folder,
-                              const json_t *description, int ranks);
+/* Whether no command has prepared the settings of a run that trains. */
+static inline bool request_is_of_program(const settings *s)
+{
+    return !s->flags && !s->job.only_evaluates;
+}
 
-/* resume_command for a program, whose settings are complete: what it no longer sets is derived
- * again, as is what followed from a method that it changes. */
-tally_status request_resume_program(settings *s, const char *folder,
-                                    const json_t *description, int ranks);
+/* The same for a run that is being opened on so many ranks.  The settings of a program count as flags.
+ * A command's request for a new run has already begun, as after an elastic restart, and overrides nothing. */
+tally_status resume_opening_run(settings *s, const char *folder,
+                                const json_t *description, int ranks);
 
 /* Whether a flag of a resumed request overrides that option. */
 bool request_overrides(const settings *request, const char *name);

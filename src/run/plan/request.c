@@ -63,20 +63,18 @@ bool request_gives_optimizer_or_rate(const settings *s)
            (tally_settings_winner(s, "rule") || tally_settings_winner(s, "rate"));
 }
 
-tally_status request_prepare_program(tally_run *run)
+tally_status request_prepare_run(tally_run *run)
 {
     json_auto_t *description = NULL;
-
-    TALLY_TRY(run_open_settings(run));
     settings *s = run->config;
 
-    if (s->flags || run->like) return run_plan_resolve(run);
-    s->job.keeps_ranks = true;
-    if (!run->resume) return run_show_options(run, request_prepare(s));
-    TALLY_TRY(tally_description_find(&description, run->resume));
-    if (!description) return run_plan_resolve(run);
-    return run_show_options(
-        run, request_resume_program(s, run->resume, description, run->comm->size));
+    s->job.keeps_ranks |= request_is_of_program(s);
+    if (!run->resume && request_is_of_program(s)) return request_prepare(s);
+    if (run->resume && !s->resume.is_resumed)
+        TALLY_TRY(tally_description_find(&description, run->resume));
+    return description
+               ? resume_opening_run(s, run->resume, description, run->comm->size)
+               : plan_resolve(s);
 }
 
 tally_status request_hand_over(const settings *request, tally_run *run,

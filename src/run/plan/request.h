@@ -16,9 +16,9 @@
 /* Resolves the request for a new run, with the program's defaults and what --init-from passes on. */
 tally_status request_prepare(settings *request);
 
-/* Resolves a run that is being opened, once run->resume is final.  The settings of a program are
- * prepared like those of a command. */
-tally_status request_prepare_program(tally_run *run);
+/* Resolves the settings of a run that is being opened, once run->resume is final.  Those of a program are
+ * prepared like a command's. */
+tally_status request_prepare_run(tally_run *run);
 
 /* Whether it has --recipe auto, and gives the optimizer or the learning rate. */
 bool request_gives_optimizer_or_rate(const settings *s);
