@@ -369,13 +369,17 @@ static const struct dependents {
     {"aggregate", "exchange"                                              },
 };
 
-/* A program states all its settings again, so one that it omits is derived again, as is what followed from it. */
+/* A program states all its settings again, so one that it omits is derived again, as is what followed from it.
+ * If it leaves the data or the model to the stored run, it names only its changes, as a command does. */
 static void forget_omitted(const settings *s, json_t *stored, json_t *kept)
 {
     char option[TALLY_LABEL_MOST];
     const char *name;
     json_t *value;
 
+    if ((json_object_get(stored, "data") && !tally_settings_given(s, "data")) ||
+        (json_object_get(stored, "model") && !tally_settings_given(s, "model")))
+        return;
     json_object_foreach(stored, name, value)
     {
         /* The derived keys of these options shape the checkpoint. */

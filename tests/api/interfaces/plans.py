@@ -114,6 +114,10 @@ class Plans(unittest.TestCase):
         self.assertFalse(unused.exists())
         self.assertEqual([plan(first)[name] for name in ("batch", "accumulate", "steps")], ["8", "2", "0"])
 
+    def test_program_that_names_only_the_run_keeps_its_options(self):
+        run = program(f"{DENSE} --strategy vote --batch-size 2 --epochs 3")
+        self.assert_same(program(resume(run)), run)
+
     def test_resuming_program_changes_its_method(self):
         for before, after, option in (
                 ("", "--compression bf16", "exchange"), ("--compression bf16", "", "exchange"), ("", "--aggregate median", "exchange"),
