@@ -47,6 +47,10 @@ forget_flags
 train --resume run --steps 4 --comm sim:ranks=2 --strategy allreduce
 has mix none "another strategy without stored flags"
 
+begin --data digits --model mlp:hidden=8 --steps 2 --comm sim:ranks=2 --strategy vote
+train --resume run --steps 4 --comm sim:ranks=2 --strategy auto --compression topk
+has exchange 'gather*' "a compressor with --strategy auto"
+
 begin --data rows.svm --model mlp:hidden=8,dropout=0.1 --steps 2 --lr 0.004
 train --resume run --steps 4 --model mlp:hidden=8
 has model '*sparse=true*' "a derived key"
