@@ -52,7 +52,9 @@ tally_status plan_describe(const settings *request, const settings *plan,
     for (const tally_option *o = tally_config_about.options; o->name; o++) {
         if (is_open(request, plan, o->name, has_chosen))
             fits &= set_open(request, o->name, *options);
-        else if (tally_config_field_is_of(o->name, PLANNED_OPTIONS " balance"))
+        else if (tally_config_field_is_of(o->name, PLANNED_OPTIONS " balance") ||
+                 (request->resume.is_resumed &&
+                  tally_config_field_is_of(o->name, "batch_norm")))
             fits &=
                 !json_object_set(*options, o->name, json_object_get(planned, o->name));
     }

@@ -143,7 +143,7 @@ plan_facts plan_facts_of(const tally_run *run)
     facts.has_validation_files = run->source.validate_count > 0;
     facts.held_out = count_held_out(run);
     if (!run->objective) facts.model = describe_model(run, &facts);
-    if (run->options->batch_norm == BATCH_NORM_AUTO)
+    if (run->options->batch_norm != BATCH_NORM_SYNC)
         facts.model.norm = run_batch_norm_facts(run);
     if (uses_ridge(run))
         facts.ridge = ridge_facts_of(&run->source, (size_t)facts.columns);
