@@ -43,6 +43,12 @@ expect 0 "with 1 ranks" "${elastic[@]}" -n 1 train --data digits --model softmax
 expect 0 "uses 2 of 3 ranks" "${elastic[@]}" --host localhost:3 train --resume grown --balance --steps 4
 grep -q "not bit-identical" grown/elastic.json || fail "no note on the bits"
 
+# A learning rate for stale gradients follows the workers.
+stale=(train "${tiny[@]}" --trainer server:computes=false --consistency ssp --steps 2 --output stale)
+rate=$("${elastic[@]}" --host localhost:2 "${stale[@]}" | nested options rate)
+later=$("${elastic[@]}" --host localhost:3 train --resume stale --steps 4 --quiet --json | nested options rate)
+awk "BEGIN { exit !($later > 0.45 * $rate && $later < 0.55 * $rate) }" || fail "two workers have the rate $later, and one $rate"
+
 # ---- a failure that would repeat ----
 
 expect 7 "code 7; that would repeat" "${elastic[@]}" -n 2 train "${tiny[@]}" --lr 1e30 --output diverged

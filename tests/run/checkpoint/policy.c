@@ -159,6 +159,34 @@ Test(policy, a_resume_restores_a_best_step_that_is_the_last)
     example_remove(top);
 }
 
+static double rates[2];
+
+static tally_status record_rate(errand *e, tally_run *r)
+{
+    if (r->comm->rank == 0) rates[e->resume != NULL] = r->options->rate;
+    return tally_run_train(r);
+}
+
+Test(policy, a_programs_learning_rate_follows_the_workers)
+{
+    const char *const comms[] = {"sim:ranks=2", "sim:ranks=5"};
+    char settings[512];
+    errand e = {.settings = settings, .rows = 20, .use = record_rate};
+
+    open_folders();
+    for (int i = 0; i < 2; i++) {
+        snprintf(settings, sizeof settings,
+                 "recipe=auto trainer=server:computes=false consistency=ssp rule=adam "
+                 "global_batch=4 steps=%d out=%s",
+                 4 * (i + 1), out);
+        e.resume = i ? out : NULL;
+        expect_ok(errand_run(&e, comms[i]));
+    }
+    cr_assert(epsilon_eq(dbl, rates[1], rates[0] / 4, rates[0] / 100));
+    errand_close(&e);
+    example_remove(top);
+}
+
 Test(policy, a_resume_restores_each_ranks_statistics)
 {
     char settings[512], middle[TALLY_PATH_MOST];
