@@ -23,6 +23,6 @@ const tally_rule_ops tally_rule_amsbound = {
               .options = tally_bounds_options,
               .options_size = sizeof(tally_bounds),
               .slots = slots,
-              .brings = "rate=0.001\nprovides derived_rate adam_steps"},
+              .brings = "rate=0.001\nprovides derived_rate adam_steps ends_as_sgd"},
     .apply = tally_bounds_apply,
 };

@@ -114,7 +114,7 @@ const tally_rule_ops tally_rule_int_madam = {
               .options = options,
               .options_size = sizeof(int_madam),
               .slots = slots,
-              .brings = "rate=0.01\nprovides derived_rate"},
+              .brings = "rate=0.01\nprovides derived_rate multiplicative_steps"},
     .apply = apply,
     .start = start,
 };

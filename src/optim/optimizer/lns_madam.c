@@ -44,7 +44,7 @@ const tally_rule_ops tally_rule_lns_madam = {
               .options = options,
               .options_size = sizeof(tally_multiplicative),
               .slots = slots,
-              .brings = "rate=0.0078125\nprovides derived_rate"},
+              .brings = "rate=0.0078125\nprovides derived_rate multiplicative_steps"},
     .apply = apply,
     .start = tally_multiplicative_start,
 };

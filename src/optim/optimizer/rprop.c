@@ -93,7 +93,7 @@ const tally_rule_ops tally_rule_rprop = {
               .options = options,
               .options_size = sizeof(rprop),
               .slots = slots,
-              .brings = "rate=0.001\nprovides derived_rate"},
+              .brings = "rate=0.001\nprovides derived_rate batch_signs"},
     .open = open,
     .apply = apply,
 };

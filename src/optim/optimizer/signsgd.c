@@ -37,7 +37,7 @@ const tally_rule_ops tally_rule_signsgd = {
               .paper = "arXiv:1802.04434",
               .options = options,
               .options_size = sizeof(signsgd),
-              .brings = "rate=0.001\nprovides derived_rate sign_steps"},
+              .brings = "rate=0.001\nprovides derived_rate sign_steps batch_signs"},
     .takes_bits = true,
     .apply = apply,
 };

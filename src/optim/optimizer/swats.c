@@ -174,7 +174,7 @@ const tally_rule_ops tally_rule_swats = {
                 .options_size = sizeof(swats),
                 .slots = slots,
                 .brings =
-             "rate=0.001\nif .close ignores rule.relative: when close is set\nprovides derived_rate adam_steps"},
+             "rate=0.001\nif .close ignores rule.relative: when close is set\nprovides derived_rate adam_steps ends_as_sgd"},
     .whole = true,
     .apply = apply,
 };

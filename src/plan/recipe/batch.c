@@ -221,6 +221,18 @@ static double min_voter_batch(const sizes *z, double critical)
              max_local_batch(r)));
 }
 
+/* The sign of a batch's gradient is against every class that the batch lacks.  Returns the batch size per
+ * rank at which a step has two samples of an average class; 0 if the optimizer averages its gradients. */
+static double min_sign_batch(const sizes *z)
+{
+    const recipe *r = z->recipe;
+    const double wanted = 2 * r->facts->classes / r->facts->tokens;
+
+    if (!r->has[CAP_batch_signs] || plan_votes(r) || r->has[CAP_pretrained]) return 0;
+    return floor(fmin(fmin(wanted, count_samples(z) / MIN_RUN_STEPS) / count_batches(z),
+                      max_local_batch(r)));
+}
+
 static void set_large_batch(sizes *z)
 {
     const recipe *r = z->recipe;
@@ -253,6 +265,8 @@ static void set_large_batch(sizes *z)
         z->batch.value < min_voter_batch(z, critical))
         set(&z->batch, min_voter_batch(z, critical),
             "raised so that each voter sees the rare classes");
+    if (can_resize_batch(z) && z->batch.value < min_sign_batch(z))
+        set(&z->batch, min_sign_batch(z), "raised so that a batch has most classes");
     if (can_resize_batch(z) && r->has[CAP_selects_one_vector] &&
         r->has[CAP_gradient_steps] && z->batch.value < plan_default_batch(r))
         set(&z->batch, plan_default_batch(r),

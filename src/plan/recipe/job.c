@@ -156,14 +156,15 @@ bool plan_votes(const recipe *r)
     return r->has[CAP_signs_only] && !recipe_uses(r, "mix");
 }
 
-/* A vote gives SGD a gradient of signs. */
+bool plan_gets_signs(const recipe *r)
+{
+    return plan_votes(r) || (r->has[CAP_sign_aggregate] && !recipe_uses(r, "mix"));
+}
+
 bool plan_follows_adam(const recipe *r)
 {
-    const bool gets_signs =
-        plan_votes(r) || (r->has[CAP_sign_aggregate] && !recipe_uses(r, "mix"));
-
     return r->has[CAP_adam_steps] || r->has[CAP_sign_steps] ||
-           (r->has[CAP_gradient_steps] && gets_signs);
+           (r->has[CAP_gradient_steps] && plan_gets_signs(r));
 }
 
 bool plan_is_linear(const recipe *r)

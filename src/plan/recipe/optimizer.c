@@ -3,6 +3,7 @@
  * The batch size and the steps are known.  None of these values follows the learning rate. */
 
 #include "base/option.h"
+#include "kernels/vector/elementary.h"
 #include "plan/recipe/scaling.h"
 #include "plan/recipe/sparse.h"
 
@@ -171,6 +172,32 @@ void plan_choose_warmup(recipe *r)
                      "%.0f %% of the steps, at most %.0f", 100 * share, max);
 }
 
+/* ---- optimizers that bound their steps or weights ---- */
+
+/* In mini-batches a sign turns every other step, so Rprop's steps shrink to their minimum. */
+static void keep_minimum_step(recipe *r)
+{
+    if (r->global_batch < r->facts->rows)
+        recipe_set(r, "rule.least", 1 / PEAK_RATE_FACTOR,
+                   "noisy signs would shrink the steps to nothing");
+}
+
+/* More classes need larger logits.  The added levels keep the smallest magnitude of a weight. */
+static void raise_weight_bound(recipe *r)
+{
+    const double factor = sqrt(fmax(r->facts->classes, 1));
+    const double unit = recipe_number(r, "rule.unit");
+
+    if (!recipe_is_open(r, "rule.bound")) return;
+    recipe_set(r, "rule.bound", factor * recipe_number(r, "rule.bound"),
+               "the weights may grow with sqrt(classes)");
+    if (unit > 0)
+        recipe_set_count(r, "rule.levels",
+                         recipe_number(r, "rule.levels") +
+                             tally_math_log(factor) / unit,
+                         "for the larger weights");
+}
+
 void plan_choose_optimizer_keys(recipe *r)
 {
     const bool is_muon = r->has[CAP_orthogonal_updates];
@@ -179,11 +206,12 @@ void plan_choose_optimizer_keys(recipe *r)
         if (plan_choice(r, "rule")->is_fallback) set_table_decay(r);
         return;
     }
-    if (!plan_follows_adam(r) && !is_muon) {
-        if (r->has[CAP_gradient_steps] && !sparse_applies(r))
-            clip(r, "it bounds the steps of SGD for any model");
-        return;
-    }
+    if ((plan_follows_adam(r) ? r->has[CAP_ends_as_sgd] : r->has[CAP_gradient_steps]) &&
+        !sparse_applies(r))
+        clip(r, "it bounds the steps of SGD for any model");
+    if (r->has[CAP_batch_signs]) keep_minimum_step(r);
+    if (r->has[CAP_multiplicative_steps]) raise_weight_bound(r);
+    if (!plan_follows_adam(r) && !is_muon) return;
     if (is_muon && plan_votes(r) && r->has[CAP_synchronous])
         recipe_choose(r, "rule.signs", "true",
                       "orthogonalizing before the vote learns more than after it");

@@ -119,6 +119,9 @@ static void set_network_rate(recipe *r)
 static void set_own_rate(recipe *r)
 {
     const double declared = plan_declared_rate(plan_choice(r, "rule")->member);
+    /* A small weight needs many factors to grow. */
+    const double min_steps =
+        r->has[CAP_multiplicative_steps] ? NEEDED_STEPS : AMPLE_STEPS;
 
     if (r->has[CAP_gradient_steps] && r->has[CAP_selects_one_vector]) {
         recipe_set_rate(r, declared, "%g for the gradient of one worker", declared);
@@ -130,9 +133,8 @@ static void set_own_rate(recipe *r)
         recipe_set_rate(r, PEAK_RATE_FACTOR * declared, "%g x the optimizer's %g",
                         PEAK_RATE_FACTOR, declared);
     recipe_scale_rate(
-        r,
-        sqrt(AMPLE_STEPS / recipe_clamp(count_steps(r), AMPLE_STEPS, MAX_RATE_STEPS)),
-        "a long run");
+        r, sqrt(AMPLE_STEPS / recipe_clamp(count_steps(r), min_steps, MAX_RATE_STEPS)),
+        "the length of the run");
     if (r->has[CAP_gradient_steps] || r->has[CAP_summed_momentum]) scale_for_batch(r);
 }
 
@@ -223,7 +225,11 @@ static void derive_rate(recipe *r)
         set_tuning_rate(r);
     else
         set_base_rate(r);
-    if (!tunes && plan_follows_adam(r) && (!r->has[CAP_adam_steps] || plan_votes(r)))
+    /* Without momentum, signs advance about as fast as Adam, and a table's rate is far from unstable. */
+    const bool keeps_rate =
+        r->has[CAP_adam_steps] || (r->has[CAP_batch_signs] && plan_has_table_rules(r));
+
+    if (!tunes && plan_follows_adam(r) && (!keeps_rate || plan_votes(r)))
         synchronous_adapt_to_signs(r, is_rate_held(r) ? scaling_growth(r) : 1,
                                    r->facts->model.is_transformer,
                                    plan_is_linear(r) ? 1 : r->facts->model.width);

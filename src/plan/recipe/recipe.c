@@ -175,7 +175,8 @@ void recipe_scale_rate(recipe *r, double factor, const char *cause)
 
 void recipe_set_momentum(recipe *r, double momentum, const char *reason)
 {
-    if (r->has[CAP_sign_updates] || r->has[CAP_orthogonal_updates])
+    if (r->has[CAP_sign_updates] || r->has[CAP_orthogonal_updates] ||
+        (r->has[CAP_worker_momentum] && r->has[CAP_update_per_push]))
         recipe_set(r, "rule.beta", momentum, "%s", reason);
     recipe_set(r, "rule.beta1", momentum, "%s", reason);
 }

@@ -81,6 +81,9 @@ bool plan_follows_adam(const recipe *r);
 /* Whether the ranks vote on the signs of each step. */
 bool plan_votes(const recipe *r);
 
+/* Whether the optimizer gets signs in place of a gradient. */
+bool plan_gets_signs(const recipe *r);
+
 /* Whether the model has no hidden layer, however it is spelled. */
 bool plan_is_linear(const recipe *r);
 

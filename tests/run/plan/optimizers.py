@@ -2,10 +2,12 @@
 
 import json
 import os
+import random
 import re
 import shlex
 import subprocess
 import unittest
+from pathlib import Path
 from typing import Any
 
 from dry_runs import dry_run, inputs, plan
@@ -34,6 +36,25 @@ class Optimizers(unittest.TestCase):
                 self.assertGreater(int(run["options"]["warmup"]), 0, name)
                 self.assertRegex(run["options"]["schedule"], "^cosine", name)
 
+    def test_a_method_suits_the_optimizer(self) -> None:
+        for flags in (f"{MLP} --optimizer local_momentum --strategy async --hosts 3",
+                      f"{MLP} --optimizer adabound --strategy vote --hosts 4 --epochs 40",
+                      "--data digits --optimizer swats --hosts 5",
+                      "--data digits --optimizer swats --trainer server --consistency async --hosts 5"):
+            self.assertGreater(train(flags)["test_accuracy"], 0.83, flags)
+
+    def test_many_classes(self) -> None:
+        rng = random.Random(41)
+        centers = {f"c{i}": [rng.gauss(0, 15) for _ in range(8)] for i in range(200)}
+        for name in "train.csv", "test.csv":
+            labels = rng.choices(list(centers), [1 / (i + 10) for i in range(200)], k=10000)
+            rows = [["k", *"abcdefgh"], *([k, *(f"{rng.gauss(mean, 10):.0f}" for mean in centers[k])] for k in labels)]
+            Path(name).write_text("".join(",".join(row) + "\n" for row in rows), encoding="utf-8")
+        job = "--data train.csv --test-data test.csv --label k --model mlp:hidden=16 --epochs 5"
+        # Madam cannot change the sign of a weight.
+        for name, least in ("signsgd", 0.55), ("rprop", 0.48), ("madam", 0.38), ("int_madam", 0.38):
+            self.assertGreater(train(f"{job} --optimizer {name}")["test_accuracy"], least, name)
+
 
 class Resume(unittest.TestCase):
     def resume(self, flags: str, before: int, after: int) -> Any:
@@ -55,6 +76,12 @@ class Resume(unittest.TestCase):
         _, later, _ = self.resume("--trainer server --consistency ssp --lr 0.003 --optimizer.beta1 0.5", 2, 6)
         self.assertEqual(float(later["rate"]), 0.003)
         self.assertIn("beta1=0.5,", later["rule"])
+
+    def test_few_samples_per_rank_share_their_statistics(self) -> None:
+        first = train("--data digits --model resnet --hosts 2 --batch-size 8 --steps 1 --output norm")
+        self.assertEqual(plan("--resume norm --hosts 8 --steps 2")["batch_norm"], "sync")
+        later = train("--resume norm --hosts 8 --steps 2")
+        self.assertEqual([run["options"]["batch_norm"] for run in (first, later)], ["local", "sync"])
 
     def test_a_global_batch_keeps_its_values(self) -> None:
         for flags in "", "--strategy vote", "--optimizer momentum":
