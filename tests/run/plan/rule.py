@@ -116,7 +116,7 @@ class Rule(unittest.TestCase):
         self.assertRegex(options["consistency"], "lookahead:.*horizon=4")
 
     def test_printed_rate_of_async(self):
-        job = "--data digits --model mlp:hidden=128x128 --comm sim:ranks=4"
+        job = "--data digits --model mlp:hidden=128x128 --batch-size 16 --comm sim:ranks=4"
         chosen = plan(f"{job} --strategy async")
         rate = f"--lr {chosen['rate']}"
         self.assertGreater(float(chosen["rate"]), max(0.01, 2 * float(plan(f"{job} --trainer server")["rate"])))
