@@ -103,7 +103,7 @@ holds "seconds < 1.1 * $first"
 
 # Rank 0 stays even if it is slow, and then only serves.
 wide=(--data "synthetic:features=100,classes=5,train=20000" --model mlp:hidden=128x64 --epochs 8 --precision float
-    --strategy async)
+    --strategy async --consistency "local_sgd:form=predicted,every=64")
 train "${wide[@]}" --comm sim:ranks=8,speeds=1x1x1x1x0.1x0.1x0.1x0.1
 first=$(seconds)
 train "${wide[@]}" --comm sim:ranks=8,speeds=0.1x0.1x0.1x0.1x1x1x1x1
