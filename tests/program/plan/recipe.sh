@@ -41,8 +41,8 @@ done
 resolves 4 "exchange=vote.*weights=2x1x1x1" "${mlp[@]}" --strategy vote --exchange.weights 2x1x1x1
 resolves 4 "exchange=vote.*feedback=1.4,levels=2" "${mlp[@]}" --strategy vote --comm.node 2
 resolves 4 "exchange=vote.*feedback=1.4" "${mlp[@]}" --strategy vote --comm.node 2 --reproducible
-resolves 5 "optimizer=adamw:beta1=0,.* lr=0.005" "${mlp[@]}" --strategy async --consistency async
-resolves 4 "consistency=lookahead.* optimizer=adamw:beta1=0.97,beta2=0.95.* lr=0.0071 batch-size=24" "${mlp[@]}" --strategy async
+resolves 5 "optimizer=adamw:beta1=0.2,.* lr=0.005" "${mlp[@]}" --strategy async --consistency async
+resolves 4 "consistency=lookahead.* optimizer=adamw:beta1=0.95,beta2=0.95.* lr=0.0039 batch-size=24" "${mlp[@]}" --strategy async
 resolves 4 "consistency=lookahead.*" "${mlp[@]}" --strategy async --compression qsgd:norm=inf
 for other in --compression={topk,qsgd} --lr=0.1 --recipe=fixed --trainer.damp=inverse; do
     resolves 4 "consistency=async" "${mlp[@]}" --strategy async "$other"
@@ -90,9 +90,9 @@ resolves 4 "optimizer=momentum.* schedule=constant batch-size=32 epochs=10 warmu
 resolves 4 "optimizer=sgd.*" "${mlp[@]}" --lr 0.05 --strategy async
 resolves 4 "optimizer=adamw.*" "${gpt[@]}" --lr 0.001 --strategy async
 resolves 1 "optimizer=momentum.*beta=0.8.*" "${mlp[@]}" --optimizer.beta 0.8
-resolves 1 "optimizer=momentum.* lr=0.016" --data mnist1k --optimizer momentum
+resolves 1 "optimizer=momentum.* lr=0.016" --data mnist1k --optimizer momentum --recipe manual
 resolves 4 "optimizer=adamw:beta1=0.5,.*decay=0.2" "${mlp[@]}" --weight-decay 0.2 --optimizer.beta1 0.5 --strategy async
-resolves 4 "optimizer=adamw.* schedule=cosine.* lr=0.001 batch-size=8" "${mlp[@]}" --lr 0.001 --recipe derived
+resolves 4 "optimizer=adamw.* schedule=cosine.* lr=0.001 batch-size=24" "${mlp[@]}" --lr 0.001 --recipe derived
 resolves 16 "optimizer=momentum.* lr=0.1 batch-size=8 epochs=10" "${mlp[@]}" --recipe fixed
 resolves 1 "warmup=0 lr=0.0066" "${mlp[@]}" --schedule constant
 resolves 4 "batch-size=50 epochs=3" "${mlp[@]}" --batch-size 50 --epochs 3
