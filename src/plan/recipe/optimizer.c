@@ -178,7 +178,7 @@ void plan_choose_warmup(recipe *r)
 static void keep_minimum_step(recipe *r)
 {
     if (r->global_batch < r->facts->rows)
-        recipe_set(r, "rule.least", 1 / PEAK_RATE_FACTOR,
+        recipe_set(r, "rule.least", 1 / recipe_number(r, "rule.most"),
                    "noisy signs would shrink the steps to nothing");
 }
 
