@@ -13,12 +13,13 @@
 static bool is_hyperparameter(const char *option, const char *key)
 {
     static const char *const keys[][2] = {
-        {"rule",     "beta beta1 beta2 epsilon decay l2 output_ratio adamw_ratio tensors"},
-        {"schedule", "hold"                                                              },
-        {"mix",      "every residual last"                                               },
-        {"outer",    "beta"                                                              },
-        {"codec",    "k"                                                                 },
-        {"exchange", "back decay"                                                        },
+        {"rule",
+         "beta beta1 beta2 nu epsilon decay l2 output_ratio adamw_ratio tensors"},
+        {"schedule", "hold"                                                     },
+        {"mix",      "every residual last"                                      },
+        {"outer",    "beta"                                                     },
+        {"codec",    "k"                                                        },
+        {"exchange", "back decay"                                               },
     };
 
     for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)

@@ -61,9 +61,9 @@ has rate 0.001 "an override"
 train --resume run --steps 10 --lr 0.004
 has rate 0.004 "the first command's value after an override"
 
-begin --data digits --model mlp:hidden=8 --steps 2 --comm sim:ranks=2 --optimizer adamw:beta2=0.9 --weight-decay 0.3 --compression topk:k=0.3
+begin --data digits --model mlp:hidden=8 --steps 2 --comm sim:ranks=2 --optimizer adamw:beta2=0.9,nu=0.6 --weight-decay 0.3 --compression topk:k=0.3
 train --resume run --steps 4 --comm sim:ranks=2 --optimizer adamw:beta1=0.8 --compression topk
-has rule '*beta1=0.8,beta2=0.9,*decay=0.3*' "hyperparameters that are not given again"
+has rule '*beta1=0.8,beta2=0.9,*decay=0.3*nu=0.6*' "hyperparameters that are not given again"
 has codec 'topk:k=0.3*' "a hyperparameter that is not given again"
 
 # ---- a job script is repeated after a change by hand ----
