@@ -58,5 +58,6 @@ row_compression tally_exchange_row_compression(const tally_exchange *x)
                              .owner_error = o && o->owner && o->owner != o->error
                                                 ? o->owner - o->table_length
                                                 : NULL,
-                             .decay = isnan(g->decay) ? 1 : g->decay};
+                             .decay = isnan(g->decay) ? 1 : g->decay,
+                             .is_unscaled = g->memory == GRADIENT};
 }

@@ -405,7 +405,7 @@ tally_status row_reduce_start(row_reduce *r, const tally_row_set *own, uint64_t 
                               double rate)
 {
     r->step = step;
-    r->rate = rate;
+    r->rate = r->options.compression.is_unscaled ? 1 : rate;
     r->hop = r->format.has_host_sum ? HOST_SUM : SCATTER;
     for (const hop *h = r->hops; h < r->hops + HOPS; h++)
         for (int q = 0; q < h->senders; q++)

@@ -19,7 +19,8 @@ typedef struct row_compression {
     uint64_t seed, warmup; /* steps before `warmup` are not compressed */
     /* The residuals of this rank's rows and of its sums, each as large as the table; or NULL. */
     tally_real *error, *owner_error;
-    double decay; /* of the first */
+    double decay;     /* of the first */
+    bool is_unscaled; /* they are in units of gradients, not of updates */
 } row_compression;
 
 typedef struct row_reduce_options {

@@ -184,7 +184,8 @@ static tally_status check_feedback(tally_comm *c, void *given)
     options.compression.owner_error = vectors + LENGTH;
     TALLY_TRY(row_reduce_open(&r, c, options));
     for (size_t round = 0; round < ROUNDS; round++) {
-        const double rate = 1 / (double)(round + 1);
+        const double rate = 1 / (double)(round + 1),
+                     unit = options.compression.is_unscaled ? 1 : rate;
 
         TALLY_TRY(collect_rows(round, c->rank, &s));
         TALLY_TRY(row_reduce_start(r, &s, round, rate));
@@ -196,7 +197,7 @@ static tally_status check_feedback(tally_comm *c, void *given)
         for (size_t i = 0; i < LENGTH; i++) {
             if (!(found[i] <= first[i] && found[i] >= first[i]))
                 return TALLY_FAIL(MISMATCH, "rank %d differs in value %zu", c->rank, i);
-            missing[i] += rate * ((double)value_at(round, c->rank, i) -
+            missing[i] += unit * ((double)value_at(round, c->rank, i) -
                                   (double)found[i] / c->size);
         }
     }
@@ -239,6 +240,15 @@ Test(row_reduce, loses_nothing_with_error_feedback)
                                                    .hops = ROW_TWO_HOPS, .decay = 1},
                                                  .wants_host_sums = i
         });
+}
+
+Test(row_reduce, unscaled_residuals_do_not_follow_the_rate)
+{
+    row_reduce_options options = {TALLY_EXCHANGE, WIDTH};
+
+    options.compression =
+        (row_compression){"topk", .sum_codec = "topk", .decay = 1, .is_unscaled = true};
+    expect_ok(tally_launch("sim:ranks=3", check_feedback, &options));
 }
 
 /* ---- hosts ---- */
