@@ -43,6 +43,11 @@ for method in "--trainer.record $work/order" "--consistency async --trainer.in_f
 done
 holds "$(served "${fast[@]}" --trainer.max_lead 0 | field test_accuracy) < 0.6" "one worker's classes"
 
+# A recorded order releases the waiting workers at the same points, at any speeds.
+waiting=(--shards labels:k=4 --trainer.nap 0.05)
+recorded=$(served "${waiting[@]}" --comm.speeds 1x9x1x1 --trainer.record "$work/waits" | field final_weights_xxh3)
+[ "$(served "${waiting[@]}" --trainer.replay "$work/waits" | field final_weights_xxh3)" = "$recorded" ] || fail "a replay on shards"
+
 # The others wait neither for a dead worker, nor until one that returns has caught up.
 served "${fast[@]}" --comm.fault kill@300 --comm.fault_rank 2 --stall-timeout 1 >"$work/out" 2>"$work/err"
 holds "$(field lost_workers <"$work/out") == 1 && $(shares <"$work/out") < 0.35" "a dead worker"

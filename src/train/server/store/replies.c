@@ -9,6 +9,7 @@
 
 #include "base/stop.h"
 #include "comm/comm.h"
+#include "data/shards.h"
 #include "kernels/vector/arrays.h"
 #include "train/server/store/serve.h"
 #include "train/server/worker/local.h"
@@ -137,6 +138,8 @@ static tally_status send_reply(tally_store *s, tally_client *p)
                              .stop = tally_stop_requested() || s->divergence[0],
                              .remember = tally_recall_is_due(s, p->turn)};
     p->assigned_batches += p->turn.count;
+    /* That may release workers that are ahead, and a replay must release them at the same point. */
+    if (tally_sampler_is_partitioned(s->job->sampler)) s->changed = true;
     TALLY_TRY(assign(s, p, a));
     TALLY_TRY(tally_server_send(s->job, p->rank, TAG_REPLY, &a->reply, sizeof a->reply,
                                 &a->sends[SEND_NOTE]));
@@ -197,9 +200,11 @@ static tally_status start_workers(tally_store *s)
 
 tally_status tally_store_answer(tally_store *s)
 {
-    if (!s->changed) return TALLY_OK;
-    s->changed = false;
-    TALLY_TRY(tally_store_end_workers(s));
-    TALLY_TRY(start_workers(s));
-    return fair_share_release(s) ? start_workers(s) : TALLY_OK;
+    while (s->changed) {
+        s->changed = false;
+        TALLY_TRY(tally_store_end_workers(s));
+        TALLY_TRY(start_workers(s));
+        if (fair_share_release(s)) TALLY_TRY(start_workers(s));
+    }
+    return TALLY_OK;
 }
