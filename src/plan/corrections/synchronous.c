@@ -21,10 +21,12 @@ static bool raises_vote_rate(const recipe *r, bool is_transformer)
            !r->has[CAP_pretrained_weights];
 }
 
-/* The rate of a table does not rise in a short run. */
+/* A network's rate follows the length of the run, and is too high for votes in a short one.  A table's
+ * does not, and relies on Adam's steps shrinking in a long run, which those of a vote do not. */
 static double feedback_share(const recipe *r, bool is_transformer, double width)
 {
-    const double length = r->has[CAP_tabular] ? 1 : r->steps / NEEDED_STEPS;
+    const double length =
+        r->has[CAP_tabular] ? NEEDED_STEPS / r->steps : r->steps / NEEDED_STEPS;
 
     if (!raises_vote_rate(r, is_transformer)) return SIGN_SHARE;
     return recipe_clamp(FEEDBACK_SHARE * sqrt(fmin(length, FEEDBACK_MAX_WIDTH / width)),
