@@ -132,6 +132,10 @@ static void choose_for_optimizer(recipe *r, bool rate_is_for_sgd)
         recipe_choose(r, "rule", NULL, "the model needs it under any strategy");
     if (derives || plan_has_table_recipe(r))
         recipe_choose(r, "schedule", "cosine", "the last steps are small");
+    /* The facts may turn clipping on, but its keys are resolved before them. */
+    if (derives && tally_settings_given(s, "clip") && !recipe_uses(r, "clip") &&
+        keys_suit(s, "clip", "norm"))
+        recipe_choose(r, "clip", "norm", "it has the given keys");
     if (is_standard && is_predictable && (is_named ? s->mode == PLAN_DERIVED : derives))
         server_choose_consistency(r);
     if (plan_is_new_option(s, "trainer") && r->has[CAP_server_ranks] &&

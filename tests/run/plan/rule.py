@@ -141,6 +141,11 @@ class Rule(unittest.TestCase):
         for steps in 149, 150, 151:  # the derived length is 150
             self.assertEqual(plan(f"{MLP} --comm sim:ranks=16 --steps {steps}")["batch"], "32")
 
+    def test_a_key_of_the_clipping_changes_only_itself(self):
+        job = "--data digits --model mlp:hidden=16 --optimizer sgd"
+        self.assertEqual(plan(f"{job} --clip.scope agreed"), plan(job))
+        self.assertEqual(plan(f"{job} --clip.max 2")["clip"], "norm:scope=agreed,max=2,order=2")
+
     def test_several_servers_clip_on_the_workers(self):
         for job in LORA, f"{MLP} --clip 1":
             done = dry_run(f"{job} --strategy async --trainer.servers all --comm sim:ranks=2")
