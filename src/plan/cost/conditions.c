@@ -215,7 +215,7 @@ static tally_status assess_batches(auto_conditions *c, const plan_candidate *bas
 
     if (is_open)
         c->samples = (double)one.resolved->epochs * (facts.rows - facts.held_out);
-    if (scaling_applies(&r) && !tally_settings_given(c->request, "rate")) {
+    if (scaling_applies(&r)) {
         const double samples = (double)one.resolved->epochs * facts.rows;
 
         if (is_open) c->max_batch = scaling_max_batch(&r, samples);

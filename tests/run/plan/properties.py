@@ -5,7 +5,6 @@ restating any one resolved value or key changes nothing, and what a run prints g
 
 import os
 import random
-import re
 import shlex
 import sys
 from pathlib import Path
@@ -48,22 +47,20 @@ def restatements(options, rng):
     yield from rng.sample([key for key in keys if key[0] != "model.sync"], 5)  # which stands for --batch-norm
 
 
-def flags_of(name, value, options, notes):
-    """Three values select another method if they are named alone, so they are restated with the rest of their method."""
+def flags_of(name, value, options):
+    """Two values select another method if they are named alone, so they are restated with the rest of their method."""
     flag = f"--{name}={shlex.quote(value)}"
     if name == "rule" and value.startswith("signum") and "feedback=" in options["exchange"]:
         return f"{flag} --exchange={options['exchange']}"  # alone: the paper's vote (docs/strategies.md)
     if name == "consistency" and options["trainer"].startswith("row_server"):
         return f"{flag} --trainer=row_server"  # alone: the ordinary server (docs/large-jobs.md)
-    if name == "rate" and re.search(r"--strategy async chose:.* --batch-size", notes):
-        return f"{flag} --batch={options['batch']}"  # alone: the search keeps the default batch size (docs/strategies.md)
     return flag
 
 
 def check(command, done, rng):
     options = options_of(done)
     Path("run.ini").write_text(done.stdout, encoding="utf-8")
-    variants = [f"{command} {flags_of(name, value, options, done.stderr)}" for name, value in restatements(options, rng)
+    variants = [f"{command} {flags_of(name, value, options)}" for name, value in restatements(options, rng)
                 if not ("async" in command and name.startswith("codec."))]  # its search chooses the compressor that has the key
     printed = [line.split(" = ", 1) for line in done.stdout.splitlines() if not line.startswith("#")]
     if "the others stay idle" in done.stderr:  # no option says so, and the printed batch is that of fewer ranks
