@@ -21,12 +21,10 @@ static bool raises_vote_rate(const recipe *r, bool is_transformer)
            !r->has[CAP_pretrained_weights];
 }
 
-/* A network's rate follows the length of the run, and is too high for votes in a short one.  A table's
- * does not, and relies on Adam's steps shrinking in a long run, which those of a vote do not. */
+/* The rate of a table does not rise in a short run. */
 static double feedback_share(const recipe *r, bool is_transformer, double width)
 {
-    const double length =
-        r->has[CAP_tabular] ? NEEDED_STEPS / r->steps : r->steps / NEEDED_STEPS;
+    const double length = r->has[CAP_tabular] ? 1 : r->steps / NEEDED_STEPS;
 
     if (!raises_vote_rate(r, is_transformer)) return SIGN_SHARE;
     return recipe_clamp(FEEDBACK_SHARE * sqrt(fmin(length, FEEDBACK_MAX_WIDTH / width)),
@@ -52,6 +50,12 @@ void synchronous_adapt_to_signs(recipe *r, double growth, bool is_transformer,
     if (recipe_number(r, "rule.decay") > 0)
         recipe_set(r, "rule.decay", recipe_number(r, "rule.decay") / factor,
                    "/ %.2g for sign updates", factor);
+    /* A table's rate does not fall with the length of the run, since Adam's steps shrink by themselves.
+     * Those of a vote do not.  The decay keeps its proportion to the steps. */
+    if (has_feedback && r->has[CAP_tabular])
+        recipe_scale_rate(
+            r, recipe_clamp(sqrt(NEEDED_STEPS / r->steps), SIGN_SHARE / factor, 1),
+            "votes in a long run");
 }
 
 /* A row's momentum decays only in the steps that use the row, so the usual one keeps an old sign for many

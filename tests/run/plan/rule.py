@@ -41,6 +41,11 @@ class Rule(unittest.TestCase):
         self.assertEqual(plan(f"{MLP} --strategy vote --optimizer adam --exchange.feedback 0")["rate"], "0.006")
         self.assertEqual(plan(f"{MLP} --strategy vote --optimizer adam")["rate"], plan(f"{MLP} --strategy vote")["rate"])
 
+    def test_a_long_vote_on_a_table_has_a_lower_rate_and_the_same_decay(self):
+        short, long = (plan(f"{TABLE} --strategy vote --steps {steps}") for steps in (500, 2000))
+        self.assertAlmostEqual(float(long["rate"]) / float(short["rate"]), 0.5, delta=0.03)
+        self.assertEqual(long["rule"], short["rule"])
+
     def test_a_low_rate_is_named(self):
         self.assertIn("far below the derived rate 0.02", dry_run(f"{MLP} --lr 1e-3").stderr)
 
