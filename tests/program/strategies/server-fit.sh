@@ -14,6 +14,8 @@ choice() { "$TALLY" train "${job[@]}" --dry-run "$@" 2>&1 | tee "$work/dry" | se
 
 train "${job[@]}" --comm sim:ranks=1 --epochs 1
 alone="$(seconds) / 1437" # for one sample
+train "${job[@]}" "${slow[@]}" --epochs 24
+holds "seconds < $alone * samples / 2.8"
 train "${job[@]}" "${slow[@]}" --output "$work/run"
 holds "seconds < $alone * samples / 2.7"
 holds 'max(w["share"] for w in workers) < 0.35 and test_accuracy > 0.9 and 0.7 < auto["expected_seconds"] / seconds < 1.3'
