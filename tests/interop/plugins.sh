@@ -45,9 +45,9 @@ exchange() { "$TALLY" bench exchange --comm sim:ranks=3 --exchange gather --size
 "$TALLY" bench exchange --plugin restated.py --comm sim:ranks=2 --sizes 16KiB --repeats 1 >out
 grep -q "gather.*my_topk" out || fail "bench exchange has no row for a plugin: $(<out)"
 "$TALLY" bench train "${job[@]}" --plugin restated.py --comm sim:ranks=3 --rounds 1 --csv \
-    --compare my_topk:k=0.1,allreduce:exchange=gather,exchange.back=full,compression=topk:k=0.1 >out
+    --compare my_topk:k=0.01,allreduce:exchange=gather,exchange.back=full,compression=topk:k=0.01 >out
 # A time is a difference of readings of the simulated clock, so 0 may have a rounding error.
-[[ $(grep topk out | sed -E 's/.*k=0.1"*,//; s/[0-9.]+e-1[5-9]/0/g' | uniq -c) == *" 2 "* ]] || fail "bench train: $(<out)"
+[[ $(grep topk out | sed -E 's/.*k=0.01"*,//; s/[0-9.]+e-1[5-9]/0/g' | uniq -c) == *" 2 "* ]] || fail "bench train: $(<out)"
 "$TALLY" tune "${job[@]}" "${own[@]}" --comm sim:ranks=2 --together 2 --vary compression.k=0.01..0.5 --trials 2 \
     --output search --quiet | grep -q "train --plugin restated.py .*--compression.k" || fail "tune"
 expect 2 "started with --plugin restated.py" "$TALLY" tune --resume search
