@@ -31,13 +31,13 @@ done
 setup() { on 3 "${tall[@]}" --strategy pdadmm --steps 1 --json "$@" | nested traffic between_hosts setup; }
 equal "bytes saved in the first pass" $(($(setup --trainer.quantize none) - $(setup))) $((2 * 3000 * (64 - 16)))
 
-# ---- warnings: of keys that end quantization, and of many samples ----
+# ---- a key keeps the quantization; the warning of many samples ----
 
 warns() { # TIMES WORDS RANKS OPTIONS...
     equal "warnings in ${*:3}" "$1" "$(on "${@:3}" --strategy pdadmm --steps 1 2>&1 | grep -c "warning: .*$2")"
 }
 for flag in --trainer.{rho=0.1,nu=0.001,mu=1,first=0.01}; do
-    warns 1 quantization 3 "${tall[@]}" "$flag"
+    plans "quantize=change,bits=2" 3 "${tall[@]}" "$flag"
 done
 for flag in --recipe=derived --trainer.quantize={none,change} --comm=sim:ranks=3,node=0; do
     warns 0 quantization 3 "${tall[@]}" --trainer.rho 0.1 "$flag"
