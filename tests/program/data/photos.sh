@@ -74,9 +74,13 @@ expect 2 "remove --data.size" "$TALLY" predict pets contest/test --data.size 8
 # The defaults anneal the learning rate, over enough steps for batch normalization.
 grep -q '"schedule":"cosine.*"epochs":"50"' json || fail "defaults: $(cat json)"
 [ "$(field test_accuracy <json)" = 1.0 ] || fail "defaults: $(cat json)"
-for given in "--optimizer momentum" "--schedule constant" "--strategy vote --lr 0.1" "--model softmax --lr 0.1"; do
+for given in "--optimizer momentum --lr 0.1" "--schedule constant" "--model softmax --lr 0.1"; do
     # shellcheck disable=SC2086
     "$TALLY" "${contest[@]}" $given --steps 1 --quiet | grep -q '"schedule":"constant' || fail "$given got a schedule"
+done
+for given in "--optimizer momentum" "--strategy vote --lr 0.1"; do
+    # shellcheck disable=SC2086
+    "$TALLY" "${contest[@]}" $given --steps 1 --quiet | grep -q '"schedule":"cosine' || fail "$given lost its schedule"
 done
 
 # Another folder is scored as a whole, the run's own folder by its test set.
