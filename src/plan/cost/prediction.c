@@ -273,8 +273,10 @@ void auto_predict(const auto_conditions *c, const tally_config *o, auto_plan *pl
     const double every = fmax((double)plan->rounds.every, 1);
     const double first_reply =
         net.nodes > 1 ? tally_network_slowest(&net).beta * sizeof(tally_real) : 0;
+    /* A server that also computes reaches its own worker through memory. */
+    const double remote = workers == net.ranks ? 1 - 1.0 / workers : 1;
     const double start =
-        plan->clients * (double)w.sizes.weights * first_reply +
+        remote * plan->clients * (double)w.sizes.weights * first_reply +
         has_servers * log2(every) * every * (plan->step_seconds - plan->compute);
     const double rest = start + averages * cost_of_vector_sum(&job).seconds +
                         auto_evaluation_seconds(&w, &net, plan->steps / per_epoch) +
