@@ -110,7 +110,7 @@ static double max_adaptive_rate(const recipe *r)
  * a compressor does not turn an --lr that all-reduce accepts into one for SGD. */
 static bool is_rate_for_sgd(settings *plan, const plan_facts *facts)
 {
-    recipe r;
+    recipe r = {0};
 
     if (!begin_job(plan, facts, false, &r)) {
         r.keeps_batch = r.has[CAP_synchronous];

@@ -59,6 +59,11 @@ static tally_status sample_unit(void *context, size_t unit, void **workspace,
     return TALLY_OK;
 }
 
+static size_t count_rows(const tally_unit_info *u, size_t width)
+{
+    return u->summary.n / sizeof(double) / tally_max(width, 1);
+}
+
 static tally_status merge_units(tally_sparse_sample *s, const tally_store_index *index,
                                 size_t width)
 {
@@ -66,7 +71,7 @@ static tally_status merge_units(tally_sparse_sample *s, const tally_store_index 
     size_t next = 0;
 
     for (const tally_unit_info *u = index->unit; u < end; u++)
-        s->rows += u->summary.n / (width * sizeof(double)) - 1;
+        s->rows += count_rows(u, width) - 1;
     s->columns = tally_allocate(s->rows * width, sizeof *s->columns);
     s->products = tally_allocate(width, sizeof *s->products);
     if (!s->columns || !s->products)
@@ -76,7 +81,7 @@ static tally_status merge_units(tally_sparse_sample *s, const tally_store_index 
 
         for (size_t i = 0; i < width; i++)
             s->products[i] += rows[i];
-        for (size_t r = 1; r < u->summary.n / (width * sizeof *rows); r++, next++)
+        for (size_t r = 1; r < count_rows(u, width); r++, next++)
             for (size_t i = 0; i < width; i++)
                 s->columns[i * s->rows + next] = rows[r * width + i];
     }

@@ -10,6 +10,8 @@
 #include <criterion/criterion.h>
 #include <criterion/new/assert.h>
 
+#include <stdlib.h>
+
 enum { GPT_WEIGHTS = 3 << 22, GPT_KIB = GPT_WEIGHTS / 1024 * sizeof(tally_real) };
 
 static const char fp32[] = "--strategy allreduce", vote[] = "--strategy vote",
@@ -38,6 +40,7 @@ static size_t bucket_kib(const char *method, size_t weights, int ranks, int host
     must(tally_settings_set(&run, "data", "digits"));
     must(request_prepare(&run));
     must(plan_with_flags(&run, &facts, method, &plan));
+    if (!plan.resolved) abort();
     const size_t kib = plan.resolved->bucket;
 
     tally_settings_close(&plan);

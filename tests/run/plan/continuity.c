@@ -95,6 +95,7 @@ static outcome plan_of(const request *r)
     if (r->size[STEPS] > 0) must(tally_settings_set(&run, "steps", steps));
     must(request_prepare(&run));
     must(plan_with_flags(&run, &facts, r->method, &plan));
+    if (!plan.resolved) abort();
     const tally_config *o = plan.resolved;
     const double batch =
         (double)(o->batch * o->accumulate) * recipe_of(&plan, &facts).workers;
