@@ -22,11 +22,10 @@ __all__ = ["build_sdist", "build_wheel", "get_requires_for_build_sdist", "get_re
 
 
 def _missing() -> list[str]:
-    """The tools, or else the pkg-config modules of a full build, that this system lacks."""
+    """The tools, or else the pkg-config modules, that this system lacks."""
     tools = [tool for tool in (os.environ.get("CC", "cc").split()[0], "pkg-config") if not shutil.which(tool)]
-    (modules,) = re.findall(r"set\(modules ([^)]*)\)", pathlib.Path("CMakeLists.txt").read_text(encoding="utf-8"))
-    optional = re.findall(r"-dev MODULES (.*) SOURCES", pathlib.Path("cmake/optional_libraries.cmake").read_text("utf-8"))
-    names = " ".join([modules, *optional, "lapacke"]).split()
+    modules = re.findall(r"([\w.>=-]+):\S+-dev", pathlib.Path("cmake/libraries.cmake").read_text(encoding="utf-8"))
+    names = [module.replace(">=", " >= ") for module in [*modules, "lapacke"]]
     return tools or [name for name in names if subprocess.call(["pkg-config", "--exists", name])]
 
 

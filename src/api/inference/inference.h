@@ -23,9 +23,6 @@ typedef enum tally_input_kind {
     TALLY_INPUT_LABELED_TEXT /* padded token ids */
 } tally_input_kind;
 
-/* What tally_inference_category returns for a text that this build cannot compare; predict refuses it. */
-#define TALLY_CATEGORY_NEEDS_ICU INT32_MIN
-
 /* How one input value becomes features: a number x becomes (x - from) / by, the index of a
  * category becomes a one-hot vector. */
 typedef struct tally_input_encoding {

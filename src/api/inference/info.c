@@ -3,7 +3,6 @@
 #include "api/inference/inference.h"
 #include "base/declaration.h"
 #include "data/tabular/features/categories.h"
-#include "data/unicode/unicode.h"
 #include "model/tuning/tuning.h"
 #include "run/evaluation.h"
 
@@ -216,9 +215,6 @@ int32_t tally_inference_category(const tally_inference *model, size_t column,
     const tally_cell cell = {text, (uint32_t)strnlen(text, TALLY_WORD_MOST)};
     char word[TALLY_WORD_MOST];
 
-    if (!model->table.exact &&
-        tally_unicode_check_cell((tally_passage){text, cell.n}, "a category"))
-        return TALLY_CATEGORY_NEEDS_ICU;
     if (!model->table.exact && tally_cell_text(&cell, word)) text = word;
     return tally_category_find(model->encoding[column].column, text);
 }

@@ -10,8 +10,6 @@
 #include "base/file.h"
 #include "base/scalar.h"
 #include "data/tabular/features/encoding.h"
-#include "data/unicode/unicode.h"
-#include "data/unsupported.h"
 #include "kernels/vector/elementary.h"
 #include "model/model.h"
 
@@ -125,9 +123,6 @@ static tally_status encode_row(const tally_inference *m, size_t sample, const do
                 return refuse_value(m, sample, i, x[i], finite_number);
             tally_encode_number(&w, c, x[i]);
         } else {
-            if (!tally_unicode_has_icu && value == TALLY_CATEGORY_NEEDS_ICU)
-                return tally_refuse_without("a character of a category", "ICU",
-                                            "libicu-dev");
             if (!is_index(value, m->columns[i].category_count) &&
                 islessgreater(value, m->encoding[i].missing))
                 return refuse_value(m, sample, i, x[i],

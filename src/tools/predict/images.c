@@ -178,9 +178,9 @@ static tally_status next_of_shard(predict_input *r, uint8_t *pixels, bool *found
         TALLY_TRY(tally_path(name, "%s:%s", s->path, s->name));
         predict_id_column_set(&p->id, name);
         const tally_status status =
-            s->image.n ? tally_image_decode_bytes(&p->reader, name, s->image.at,
-                                                  s->image.n, pixels)
-                       : TALLY_FAIL(FORMAT, "it has no image");
+            s->image.n
+                ? tally_image_decode_bytes(&p->reader, s->image.at, s->image.n, pixels)
+                : TALLY_FAIL(FORMAT, "it has no image");
 
         if (status != TALLY_FORMAT) return status;
     }

@@ -22,9 +22,9 @@ typedef struct tally_image_decoder {
 tally_status tally_image_decode(tally_image_decoder *r, const char *path,
                                 uint8_t *pixels, bool *unsupported);
 
-/* Decodes an image in memory, which comes from the file `path`. */
-tally_status tally_image_decode_bytes(tally_image_decoder *r, const char *path,
-                                      const void *bytes, size_t n, uint8_t *pixels);
+/* Decodes an image in memory. */
+tally_status tally_image_decode_bytes(tally_image_decoder *r, const void *bytes,
+                                      size_t n, uint8_t *pixels);
 
 /* Whether a file has the signature of an image. */
 bool tally_image_is_file(const char *path);

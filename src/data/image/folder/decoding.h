@@ -6,7 +6,7 @@
 #include "data/image/cache.h"
 
 /* Opens c, whose format and folder are set, with a row for each file.  l must outlive it.
- * Returns TALLY_FILE, TALLY_MEMORY, or TALLY_UNSUPPORTED if this build lacks a decoder. */
+ * Returns TALLY_FILE or TALLY_MEMORY. */
 tally_status tally_image_folder_decode(tally_image_cache *c, const tally_image_list *l);
 
 #endif

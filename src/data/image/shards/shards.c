@@ -194,8 +194,8 @@ static tally_status decode_sample(const tally_shard_reader *r, tally_image_write
                                   tally_span shards, uint64_t i)
 {
     const tally_status status =
-        r->image.n ? tally_image_decode_bytes(&w->decoder, r->path, r->image.at,
-                                              r->image.n, tally_image_writer_pixels(w))
+        r->image.n ? tally_image_decode_bytes(&w->decoder, r->image.at, r->image.n,
+                                              tally_image_writer_pixels(w))
                    : TALLY_FAIL(FORMAT, "no image is embedded");
     char why[160];
 

@@ -1,4 +1,4 @@
-/* tar.h — the part of a shard reader for WebDataset: tar.c, or no_tar.c in a build without libarchive. */
+/* tar.h — the part of a shard reader for WebDataset. */
 
 #ifndef TALLY_DATA_IMAGE_SHARDS_TAR_H
 #define TALLY_DATA_IMAGE_SHARDS_TAR_H
