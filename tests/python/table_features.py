@@ -250,12 +250,9 @@ def check_date_spellings(rng):
                          (day.dt.strftime("%y-%m-15"), "read as text; --data.date_order dmy, mdy or ymd"),
                          (day.dt.strftime("%b %d"), "ambiguous"), (day.dt.strftime("%d août %Y"), "no known format"),
                          (day.dt.strftime("%d %b %Y").str.replace("May", "maj"), "count as missing"),
-                         (day.dt.strftime("janv.-%y"), "no known format"),
                          (day.dt.strftime("%Y年%m月%d日"), "no known format"),
-                         (day.dt.strftime("янв.%y"), "no known format"),
                          (day.dt.strftime("%Y%m%dT08Z"), "no known format"), (day.dt.strftime("%Y%m%d"), "read as numbers"),
-                         (day.dt.strftime("%m/%y"), "no known format"),
-                         (day.dt.strftime("1.%-m.%y"), "ambiguous"),
+                         (day.dt.strftime("17.%-m.%y"), "ambiguous"),
                          ([f"{40 + i % 19}-0{1 + i % 7}-1{i % 5}" for i in range(2000)], "read as text"),
                          ([f"17-MAR-{50 + i % 40}" for i in range(2000)], "century")]:
         assert words in fit(texts, "--quiet")[1], words

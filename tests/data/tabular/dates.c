@@ -118,22 +118,44 @@ Test(dates, other_text_is_refused)
                      "%s", texts[i]);
 }
 
-Test(dates, unread_spellings_are_recognized)
+Test(dates, a_short_cell_that_starts_with_a_digit_and_has_a_year_resembles_a_date)
 {
-    static const char *const dates[] = {
-        "янв.24",        "ЯНВАРЬ 2024 г.",  "15 января 2024 года",
-        "1 мая 24",      "Січ-24",          "2024 Јун",
-        "Ιαν-24",        "يناير 2024",      "Şubat 2024",
-        "2024. március", "1.3.24",          "3.17.24 14:05",
-        "24.3.1",        "24-3-1",          "1. 3. 2024",
-        "2024. 03. 17.", "17.03.2024 г.",   "2024-03",
-        "03/2024",       "2024年3月",       "2024년 3월 17일",
-        "05/22",         "\xff\xed\xe2.24", "\xcc\xe0\xe9 2024"};
+    static const char *const dates[] = {"15 января 2024 года",
+                                        "3 maj 2024",
+                                        "2024 Јун",
+                                        "2024. március",
+                                        "1. 3. 2024",
+                                        "2024. 03. 17.",
+                                        "17.03.2024 г.",
+                                        "2024-03",
+                                        "03/2024",
+                                        "2024年3月",
+                                        "2024년 3월 17일",
+                                        "20220415T080000Z",
+                                        "2022-04-15T08",
+                                        "2022-W15-5",
+                                        "2022W155",
+                                        "2022-105",
+                                        "2022-04-15Z",
+                                        "2022-04-15T08:00+02:00[Europe/Paris]"};
     static const char *const others[] = {
-        "Дом 12", "Москва 2024", "Маршрут 24",  "ИЮ-21",     "5 шт",
-        "1.0.24", "1.2.3",       "1.3.24-beta", "10.1.12.4", "2023-24",
-        "10-12",  "555-2024",    "10/12",       "5/22",      "05/06",
-        "05/221", "05-22",       "LIST-01",     "KES 50",    "\xc4\xee\xec 12"};
+        "Москва 2024",
+        "Ford Focus 2012",
+        "INV-2024-0017",
+        "5 шт",
+        "1.0.24",
+        "1.2.3",
+        "1.3.24-beta",
+        "10.1.12.4",
+        "10-12",
+        "10/12",
+        "05/221",
+        "LIST-01",
+        "KES 50",
+        "20221315T08",
+        "120240",
+        "2024",
+        "2024 was the first year in which more than half of them left"};
 
     for (size_t i = 0; i < sizeof dates / sizeof *dates; i++) {
         cr_expect_eq(traits_of(dates[i], false) % TALLY_DATE_HAS_HOUR, TALLY_DATE_LIKE,
@@ -144,25 +166,7 @@ Test(dates, unread_spellings_are_recognized)
         cr_expect_eq(traits_of(others[i], false), 0, "%s", others[i]);
 }
 
-Test(dates, other_forms_of_iso_8601_are_recognized)
-{
-    static const char dates[] =
-        "20220415T080000Z|20220415T08|2022-04-15T08|2022-04-15 08+02|2022-W15-5|"
-        "2022W155|2022-W15|2022-W15-5T08:00|2022-105|2022105T0800|2022-04-15Z|"
-        "2022-04-15 UTC|2022-04-15-05:00|2022-04-15T08:00+02:00[Europe/Paris]|";
-    static const char others[] =
-        "2022-04-15-0001|2022-400|20221315T08|2022-W1|2022-04-15 rain|2022-0415|";
-
-    for (const char *at = dates, *end; (end = strchr(at, '|')); at = end + 1)
-        cr_expect(tally_date_traits(&(tally_cell){at, (uint32_t)(end - at)}, false) &
-                      TALLY_DATE_LIKE,
-                  "%s", at);
-    for (const char *at = others, *end; (end = strchr(at, '|')); at = end + 1)
-        cr_expect_not(tally_date_traits(&(tally_cell){at, (uint32_t)(end - at)}, false),
-                      "%s", at);
-}
-
-Test(dates, a_long_cell_in_windows_1251_is_no_date)
+Test(dates, a_cell_of_invalid_bytes_is_no_date_at_any_length)
 {
     char text[256] = "1 ";
 

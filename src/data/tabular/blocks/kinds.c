@@ -141,7 +141,7 @@ static void find_stray_word(const tally_table_merger *m, tally_merged_column *c)
         memcpy(c->stray_word, word, strlen(word) + 1);
 }
 
-/* Many versions, such as 3.8.18, are valid dates, but seldom nearly all of a column. */
+/* Codes and addresses may have a number like a year, but seldom in nearly all of a column. */
 static bool has_unread_dates(const tally_table_merger *m, const tally_merged_column *c)
 {
     const tally_csv_gaps *g = &m->total.gaps[c->slot.column];

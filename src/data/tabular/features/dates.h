@@ -68,7 +68,7 @@ enum {
     TALLY_DATE_NO_DAY = 1 << 15,          /* its number can only be a year */
     TALLY_DATE_READ_YEAR_FIRST = 1 << 16, /* how a reader has taken a short year */
     TALLY_DATE_READ_YEAR_LAST = 1 << 17,
-    TALLY_DATE_MAY_BE_CODE = 1 << 18 /* unread numbers, such as 1.3.24 or 2024-03 */
+    TALLY_DATE_MAY_BE_CODE = 1 << 18 /* unread, such as 2024-03, or the code 2023-24 */
 };
 
 /* Returns the traits of a cell, and sets t[order] for each valid order.  is_numeric: only by the numeric
