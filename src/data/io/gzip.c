@@ -3,7 +3,8 @@
  *     member:  1F 8B | 08 | flags | ... | deflate | CRC-32 | length mod 2^32
  *
  * Deutsch, GZIP file format specification 4.3, 1996, RFC 1952.  A file is one or more
- * members, as pigz and bgzip write them, and nothing else may follow. */
+ * members, as pigz and bgzip write them, and only zeros may follow, with which
+ * tar fills its last block. */
 
 #define ZLIB_CONST
 #include "data/io/gzip.h"
@@ -81,11 +82,19 @@ static tally_status refuse(const tally_gzip *g, int code)
 
 static tally_status next_member(tally_gzip *g)
 {
+    const uint64_t end = g->consumed;
+
     TALLY_TRY(refill(g));
+    while (g->available && *g->input == 0) {
+        g->input++;
+        g->available--;
+        g->consumed++;
+        TALLY_TRY(refill(g));
+    }
     g->ended = g->available == 0;
-    if (!g->ended && *g->input != 0x1f)
+    if (!g->ended && (*g->input != 0x1f || g->consumed > end))
         return TALLY_FAIL(FORMAT, "%s: garbage follows its gzip member, from byte %llu",
-                          g->name, (unsigned long long)g->consumed);
+                          g->name, (unsigned long long)end);
     inflateReset(&g->z);
     return TALLY_OK;
 }

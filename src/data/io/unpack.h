@@ -3,7 +3,7 @@
 #ifndef TALLY_DATA_IO_UNPACK_H
 #define TALLY_DATA_IO_UNPACK_H
 
-#include "tally/status.h"
+#include "data/io/archive.h"
 
 #include <stdint.h>
 
@@ -12,7 +12,7 @@
 tally_status tally_unpack_check(const char *name, uint64_t packed, uint64_t unpacked);
 
 typedef struct tally_unpacker {
-    struct archive *archive;
+    tally_archive archive;
     const char *name; /* borrowed; of the file */
     char member[256]; /* the name in an archive; "": a compressed file */
     uint64_t unpacked;

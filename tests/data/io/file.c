@@ -230,10 +230,11 @@ Test(file, room_grows_when_the_last_bytes_say_too_little)
     size_t count = scratch_pack(zeros, sizeof zeros, packed);
     tally_data_file f = {0};
 
-    expect_ok(tally_data_file_unpack(&f, "X", packed, count));
+    memset(packed + count, 0, 8);
+    expect_ok(tally_data_file_unpack(&f, "X", packed, count + 8));
     cr_assert(eq(sz, f.count, sizeof zeros));
     cr_assert(memcmp(f.bytes, zeros, sizeof zeros) == 0);
     tally_data_file_close(&f);
-    memset(packed + count, 0, 8);
-    check_refused(packed, count + 8, "garbage follows");
+    memcpy(packed + count + 8, packed, count);
+    check_refused(packed, 2 * count + 8, "garbage follows");
 }

@@ -74,9 +74,9 @@ static tally_status examine(void *context, tally_strbuf *out)
             break;
         }
         if (more &&
-            (r.tar ? r.members > 1 && r.image.n
-                   : !r.image.n || tally_image_is_encoded(r.image.at, r.image.n)))
-            found = r.tar || r.labels ? LABELED_IMAGES : IMAGES;
+            (r.is_tar ? r.members > 1 && r.image.n
+                      : !r.image.n || tally_image_is_encoded(r.image.at, r.image.n)))
+            found = r.is_tar || r.labels ? LABELED_IMAGES : IMAGES;
     }
     for (size_t k = 0; found && k < r.arrow.columns; k++)
         if (r.arrow.column[k].class_names) found = LABELED_IMAGES;

@@ -97,7 +97,7 @@ tally_status tally_shard_reader_next(tally_shard_reader *r, bool *found)
     r->image = tally_passage_of("");
     r->members = 0;
     tally_shard_set_label(r, tally_passage_of(""));
-    TALLY_TRY(r->tar ? tally_shard_tar_next(r, found) : next_row(r, found));
+    TALLY_TRY(r->is_tar ? tally_shard_tar_next(r, found) : next_row(r, found));
     return tally_strbuf_status(&r->label);
 }
 

@@ -4,6 +4,7 @@
 #ifndef TALLY_DATA_IMAGE_SHARDS_READER_H
 #define TALLY_DATA_IMAGE_SHARDS_READER_H
 
+#include "data/io/archive.h"
 #include "data/rows/arrow.h"
 
 /* Set the first group in a zeroed struct. */
@@ -19,7 +20,9 @@ typedef struct tally_shard_reader {
     size_t members;      /* its files in a tar archive */
 
     const char *path;
-    struct archive *tar;
+    bool is_tar; /* `file` is open */
+    int file;
+    tally_archive tar;
     struct archive_entry *entry; /* the next member; NULL: the end */
     tally_strbuf bytes, text;
     tally_strbuf extensions; /* of the sample's members, each with its NUL */
@@ -35,9 +38,6 @@ tally_status tally_shard_reader_open(tally_shard_reader *r, const char *path,
                                      size_t first, size_t groups);
 
 tally_status tally_shard_reader_next(tally_shard_reader *r, bool *found);
-
-/* The bytes of a tar file that have been read. */
-uint64_t tally_shard_reader_position(const tally_shard_reader *r);
 
 void tally_shard_reader_close(tally_shard_reader *r);
 

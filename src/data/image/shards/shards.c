@@ -60,9 +60,9 @@ static tally_status estimate_tar(planner *p, tally_shard_reader *r,
     do {
         TALLY_TRY(tally_shard_reader_next(r, &found));
         count += found;
-    } while (found && tally_shard_reader_position(r) < ESTIMATE_BYTES);
+    } while (found && tally_archive_position(&r->tar) < ESTIMATE_BYTES);
     p->images_per_byte =
-        count / (double)(1 + (found ? tally_shard_reader_position(r) : file->bytes));
+        count / (double)(1 + (found ? tally_archive_position(&r->tar) : file->bytes));
     return TALLY_OK;
 }
 

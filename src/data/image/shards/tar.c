@@ -12,81 +12,60 @@
 
 #include <archive.h>
 #include <archive_entry.h>
+#include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <strings.h>
+#include <unistd.h>
 #include <xxhash.h>
 
-enum { READ_BYTES = 256 << 10, MEMBER_BYTES_MAX = 1 << 30 };
+enum { MEMBER_BYTES_MAX = 1 << 30 };
 
-static tally_status tar_error(const tally_shard_reader *r)
+static int add_concatenated_tar(struct archive *a)
 {
-    const char *why = archive_error_string(r->tar);
-
-    return TALLY_FAIL(FORMAT, "%s is damaged or is no tar file: %s", r->path,
-                      why ? why : "invalid data");
+    archive_read_support_format_tar(a);
+    return archive_read_set_format_option(a, "tar", "read_concatenated_archives", "1");
 }
 
-static const char *member_name(const tally_shard_reader *r)
+/* A header has just failed.  As tar does, accepts that behind the end of the file's first archive,
+ * if no other member lies there. */
+static tally_status check_trailing_bytes(const tally_shard_reader *r)
 {
-    const char *name = archive_entry_pathname(r->entry);
-
-    if (!name) name = archive_entry_pathname_utf8(r->entry);
-    return name ? name : "";
-}
-
-static struct archive *new_archive(void)
-{
-    struct archive *tar = archive_read_new();
-
-    if (!tar) return NULL;
-    archive_read_support_filter_gzip(tar);
-    archive_read_support_filter_xz(tar);
-    archive_read_support_filter_bzip2(tar);
-    archive_read_support_filter_zstd(tar);
-    archive_read_support_format_tar(tar);
-    return tar;
-}
-
-/* Whether the header that has just failed lies behind the end of the file's first archive, and no
- * other member does.  tar ignores such bytes too. */
-static bool has_trailing_bytes(const tally_shard_reader *r)
-{
-    struct archive *tar = new_archive();
+    __attribute__((cleanup(tally_archive_close))) tally_archive first = {0};
     struct archive_entry *entry;
-    int code =
-        tar ? archive_read_open_filename(tar, r->path, READ_BYTES) : ARCHIVE_FATAL;
-    int members = -1;
 
-    for (; code == ARCHIVE_OK || code == ARCHIVE_WARN; members++)
-        code = archive_read_next_header(tar, &entry);
-    archive_read_free(tar);
-    return code == ARCHIVE_EOF && members + 1 == archive_file_count(r->tar);
+    TALLY_TRY(tally_archive_finish(&r->tar));
+    TALLY_TRY(
+        tally_archive_open(&first, r->file, r->path, archive_read_support_format_tar));
+    do
+        TALLY_TRY(tally_archive_next(&first, &entry));
+    while (entry);
+    if (archive_file_count(first.members) + 1 != archive_file_count(r->tar.members))
+        return tally_archive_fail(&r->tar);
+    tally_error_clear();
+    return TALLY_OK;
 }
 
 static tally_status next_member(tally_shard_reader *r)
 {
-    int code;
-
-    /* A warning is about a name that the locale cannot represent. */
-    while ((code = archive_read_next_header(r->tar, &r->entry)) == ARCHIVE_OK ||
-           code == ARCHIVE_WARN) {
-        const char *base = tally_base_name(member_name(r));
+    for (;;) {
+        if (tally_archive_next(&r->tar, &r->entry)) return check_trailing_bytes(r);
+        if (!r->entry) return tally_archive_finish(&r->tar);
+        const char *base = tally_base_name(tally_archive_member_name(r->entry));
 
         if (archive_entry_filetype(r->entry) != AE_IFDIR && *base != '.' &&
             strchr(base, '.'))
             return TALLY_OK;
     }
-    r->entry = NULL;
-    return code == ARCHIVE_EOF || has_trailing_bytes(r) ? TALLY_OK : tar_error(r);
 }
 
 tally_status tally_shard_tar_open(tally_shard_reader *r)
 {
-    r->tar = new_archive();
-    if (!r->tar) return TALLY_FAIL(MEMORY, "no memory to read %s", r->path);
-    archive_read_set_format_option(r->tar, "tar", "read_concatenated_archives", "1");
-    if (archive_read_open_filename(r->tar, r->path, READ_BYTES) != ARCHIVE_OK)
-        return tar_error(r);
+    r->file = open(r->path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (r->file < 0)
+        return TALLY_FAIL(FILE, "cannot open %s: %s", r->path, strerror(errno));
+    r->is_tar = true;
+    TALLY_TRY(tally_archive_open(&r->tar, r->file, r->path, add_concatenated_tar));
     return next_member(r);
 }
 
@@ -96,10 +75,12 @@ static tally_status read_member(const tally_shard_reader *r, tally_strbuf *to)
 
     if (size < 0 || size > MEMBER_BYTES_MAX)
         return TALLY_FAIL(FORMAT, "%s: %s is larger than 1 GiB", r->path,
-                          member_name(r));
+                          tally_archive_member_name(r->entry));
     to->n = 0;
     if (!tally_strbuf_extend(to, (size_t)size)) return tally_strbuf_status(to);
-    return archive_read_data(r->tar, to->at, to->n) == size ? TALLY_OK : tar_error(r);
+    return archive_read_data(r->tar.members, to->at, to->n) == size
+               ? TALLY_OK
+               : tally_archive_fail(&r->tar);
 }
 
 static tally_status read_json_label(tally_shard_reader *r)
@@ -139,7 +120,8 @@ static tally_status read_sample(tally_shard_reader *r, bool *found)
     bool has_main_image = false;
 
     for (*found = r->entry != NULL; r->entry; r->members++) {
-        const char *name = member_name(r), *base = tally_base_name(name);
+        const char *name = tally_archive_member_name(r->entry),
+                   *base = tally_base_name(name);
         const char *extension = base + strcspn(base, ".") + 1;
         const bool is_plain = !strchr(extension, '.');
 
@@ -181,13 +163,9 @@ tally_status tally_shard_tar_next(tally_shard_reader *r, bool *found)
     return tally_strbuf_status(&r->extensions);
 }
 
-uint64_t tally_shard_reader_position(const tally_shard_reader *r)
-{
-    return (uint64_t)archive_filter_bytes(r->tar, -1);
-}
-
 void tally_shard_tar_close(tally_shard_reader *r)
 {
-    archive_read_free(r->tar);
-    r->tar = NULL;
+    tally_archive_close(&r->tar);
+    if (r->is_tar) close(r->file);
+    r->is_tar = false;
 }

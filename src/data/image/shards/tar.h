@@ -10,7 +10,7 @@ tally_status tally_shard_tar_open(tally_shard_reader *r);
 
 tally_status tally_shard_tar_next(tally_shard_reader *r, bool *found);
 
-/* Sets r->tar to NULL, which it may be already. */
+/* Accepts a reader without an open tar file. */
 void tally_shard_tar_close(tally_shard_reader *r);
 
 #endif
