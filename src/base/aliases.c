@@ -7,6 +7,7 @@
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 static const char use_quantization[] =
     "to quantize pdADMM's messages use --trainer.quantize change --trainer.bits 4, and for gradients --compression";
@@ -237,6 +238,15 @@ bool tally_alias_matches(const char *name, const char *typed, size_t length)
         if (!name[i] || (typed[i] != name[i] && !(typed[i] == '-' && name[i] == '_')))
             return false;
     return name[length] == '\0';
+}
+
+const char *tally_alias_truth(const char *typed)
+{
+    static const char *const words[] = {"true", "false", "yes", "no", "on", "off"};
+
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
+        if (strcasecmp(typed, words[i]) == 0) return words[i % 2];
+    return "";
 }
 
 const char *tally_alias_resolve(tally_alias_kind kind, const char *owner,

@@ -43,6 +43,9 @@ bool tally_alias_matches(const char *name, const char *typed, size_t length);
 const char *tally_alias_resolve(tally_alias_kind kind, const char *owner,
                                 const char *typed);
 
+/* "true" or "false" for these words, and for yes, no, on and off, in any letter case; otherwise "". */
+const char *tally_alias_truth(const char *typed);
+
 /* What to tell a user who typed this unknown name, or NULL. */
 const char *tally_alias_advice(tally_alias_kind kind, const char *owner,
                                const char *typed);

@@ -84,10 +84,10 @@ static tally_status set_count(const char *who, const tally_option *o, uint64_t *
 static tally_status set_flag(const char *who, const tally_option *o, bool *to,
                              const char *value)
 {
-    if (strcmp(value, "true") != 0 && strcmp(value, "false") != 0)
+    if (!*tally_alias_truth(value))
         return TALLY_FAIL(OPTION, "%s: %s=%s is neither true nor false", who, o->name,
                           value);
-    *to = value[0] == 't';
+    *to = *tally_alias_truth(value) == 't';
     return TALLY_OK;
 }
 
@@ -106,11 +106,14 @@ const char *tally_option_word(const char *choices, int index, size_t *length)
 static tally_status set_choice(const char *who, const tally_option *o, int *to,
                                const char *value)
 {
+    const char *word, *truth = tally_alias_truth(value);
+    char choice[TALLY_LABEL_MOST];
     size_t length;
-    const char *word;
 
     for (int i = 0; (word = tally_option_word(o->range, i, &length)); i++) {
-        if (strlen(value) == length && strncmp(value, word, length) == 0) {
+        snprintf(choice, sizeof choice, "%.*s", (int)length, word);
+        if (strcmp(value, choice) == 0 ||
+            (*truth && strcmp(truth, tally_alias_truth(choice)) == 0)) {
             *to = i;
             return TALLY_OK;
         }

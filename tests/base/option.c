@@ -63,6 +63,21 @@ Test(option, what_is_printed_reads_back_the_same)
     tally_options_close(&about, opened);
 }
 
+Test(option, a_truth_value_has_the_usual_spellings)
+{
+    static const char *const pairs[] = {"nesterov=False", "nesterov=True",
+                                        "nesterov=no",    "nesterov=yes",
+                                        "nesterov=OFF",   "nesterov=on"};
+
+    for (size_t i = 0; i < sizeof pairs / sizeof *pairs; i++) {
+        void *opened;
+
+        expect_ok(tally_options_open("rule sample", &about, pairs[i], &opened));
+        cr_assert(eq(int, ((const sample *)opened)->nesterov, i % 2), "%s", pairs[i]);
+        tally_options_close(&about, opened);
+    }
+}
+
 typedef struct wrong {
     char pairs[64], sentence[104];
 } wrong;
@@ -84,7 +99,7 @@ ParameterizedTestParameters(option, wrong_values_get_a_sentence)
         {"dir=",                      "rule sample: dir is empty: give it a value, or leave it out"   },
         {"keep=99999999999999999999",
          "rule sample: keep=99999999999999999999 is not a whole number below 2^64, such as 1000 or 4k"},
-        {"nesterov=yes",              "rule sample: nesterov=yes is neither true nor false"           },
+        {"nesterov=maybe",            "rule sample: nesterov=maybe is neither true nor false"         },
         {"tie=heads",                 "rule sample: tie=heads is not one of plus|minus|coin"          },
         {"tie=plu",                   "rule sample: tie=plu is not one of plus|minus|coin"            },
         {"hidden=5x",

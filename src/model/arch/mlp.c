@@ -7,6 +7,7 @@
 
 #include "model/arch/mlp.h"
 
+#include "base/aliases.h"
 #include "base/family.h"
 #include "base/text.h"
 #include "model/layer/init.h"
@@ -62,9 +63,9 @@ tally_status tally_mlp_build_for(tally_net *net, const char *sparse,
                                  const tally_sizes *hidden, tally_mlp_between between,
                                  int init, size_t classes)
 {
-    const bool is_sparse = sparse && strcmp(sparse, "true") == 0;
+    const bool is_sparse = sparse && *tally_alias_truth(sparse) == 't';
 
-    if (sparse && !is_sparse && strcmp(sparse, "false") != 0)
+    if (sparse && !*tally_alias_truth(sparse))
         return TALLY_FAIL(OPTION, "--model.sparse is %.64s, expected true or false",
                           sparse);
     if (is_sparse && hidden->count == 0) /* an unseen feature then has no effect */

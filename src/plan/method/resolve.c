@@ -6,6 +6,7 @@
  *
  * Keys are checked here, when their member is known. */
 
+#include "base/aliases.h"
 #include "base/option.h"
 #include "base/spec/pairs.h"
 #include "base/text.h"
@@ -26,8 +27,8 @@ static const char who[] = "tally train"; /* the prefix of errors in plain option
 /* A source without the key regression has classes unless it is given a target. */
 static bool is_implied(const settings *s, const setting *x, const tally_about *about)
 {
-    return strcmp(x->name, "data.regression") == 0 && strcmp(x->value, "false") == 0 &&
-           tally_options_find(about, "label") &&
+    return strcmp(x->name, "data.regression") == 0 &&
+           *tally_alias_truth(x->value) == 'f' && tally_options_find(about, "label") &&
            !tally_options_find(about, "regression") &&
            !tally_settings_winner(s, "data.target");
 }

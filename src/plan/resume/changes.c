@@ -2,6 +2,7 @@
 
 #include "plan/resume/changes.h"
 
+#include "base/aliases.h"
 #include "base/mirror.h"
 #include "base/option.h"
 #include "base/spec/pairs.h"
@@ -120,7 +121,7 @@ static bool agrees(const char *key, const char *value, const json_t *schema)
     const bool has_classes = !label || json_object_get(label, "words");
 
     if (strcmp(key, "regression") == 0)
-        return strcmp(value, has_classes ? "true" : "false") != 0;
+        return strcmp(tally_alias_truth(value), has_classes ? "true" : "false") != 0;
     if (strcmp(key, "features") == 0)
         return is_count(value, json_integer_value(json_object_get(schema, "features")));
     if (strcmp(key, "label") != 0 && (strcmp(key, "target") != 0 || has_classes))

@@ -322,11 +322,8 @@ static const char *value_of(const char *equals, int count, char *const *words, i
 /* Whether a word is meant as a truth value, even if it is not a valid one. */
 static bool looks_boolean(const char *word)
 {
-    static const char *const words[] = {"true", "false", "yes", "no", "on", "off"};
-
-    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
-        if (strcasecmp(word, words[i]) == 0) return true;
-    return *word && strspn(word, "0123456789") == strlen(word);
+    return *tally_alias_truth(word) ||
+           (*word && strspn(word, "0123456789") == strlen(word));
 }
 
 /* A Boolean option of a run needs no value: --zero means --zero true. */

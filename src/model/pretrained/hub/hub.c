@@ -9,6 +9,7 @@
 
 #include "model/pretrained/hub/hub.h"
 
+#include "base/aliases.h"
 #include "base/allocation.h"
 #include "base/mirror.h"
 #include "base/system/lock_file.h"
@@ -316,14 +317,13 @@ static tally_status download(tally_hub_model m, char dir[TALLY_PATH_MOST])
 /* The variable that forbids the network, or NULL. */
 static const char *find_offline(void)
 {
-    static const char *const variables[] = {"HF_HUB_OFFLINE", "TRANSFORMERS_OFFLINE"},
-                             *const values[] = {"1", "on", "yes", "true"};
+    static const char *const variables[] = {"HF_HUB_OFFLINE", "TRANSFORMERS_OFFLINE"};
 
     for (size_t i = 0; i < 2; i++) {
         const char *value = getenv(variables[i]);
 
-        for (size_t k = 0; value && k < sizeof values / sizeof *values; k++)
-            if (strcasecmp(value, values[k]) == 0) return variables[i];
+        if (value && (strcmp(value, "1") == 0 || *tally_alias_truth(value) == 't'))
+            return variables[i];
     }
     return NULL;
 }
