@@ -363,6 +363,28 @@ Test(csv, what_cannot_be_read_is_refused_with_its_place)
 }
 
 /* Each is refused at its first window: a quick answer names the limit. */
+Test(csv, a_second_header_line_is_named)
+{
+    static const char *const second[] = {",Response,Response,Response,box\n",
+                                         ",Years,Response,,box\n"};
+    char text[4096];
+
+    for (size_t k = 0; k < 2; k++) {
+        tally_source s = {0};
+        int n = snprintf(text, sizeof text, "id,age,b,y,c\n%s", second[k]);
+
+        for (int i = 0; i < 100; i++)
+            n += snprintf(text + n, sizeof text - (size_t)n, "%d,%d,%c,%c,%s\n", i,
+                          20 + i * 7 % 31, "pq"[i % 2], "uv"[i / 2 % 2],
+                          i % 3 ? "box" : "");
+        write_text("train", text);
+        cr_assert(tally_source_open(&s, spec(",label=y")) == TALLY_FORMAT);
+        cr_assert(strstr(tally_error_sentence(),
+                         "line 2 looks like a second header line") != NULL,
+                  "%s", tally_error_sentence());
+    }
+}
+
 Test(csv, what_is_beyond_a_limit_is_refused)
 {
     const size_t n = 3 << 20;
