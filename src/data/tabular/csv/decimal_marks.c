@@ -16,8 +16,9 @@
 
 /* What the numeric columns of a file show together. */
 typedef struct evidence {
-    char mark;        /* 0: none, or both */
-    bool contradicts; /* a column shows another mark than in training */
+    char mark; /* 0: none, or both */
+    size_t
+        contradictions; /* cells that show another mark than their column in training */
 } evidence;
 
 static char shown_by(size_t points, size_t commas)
@@ -38,7 +39,8 @@ static evidence collect(const tally_dialect *f, const tally_csv_slot *slot,
         if (s->to->kind != TALLY_NUMBER) continue;
         points += own == '.';
         commas += own == ',';
-        e.contradicts |= own && s->to->mark && own != s->to->mark;
+        if (own && s->to->mark && own != s->to->mark)
+            e.contradictions += own == ',' ? p->commas : p->points;
     }
     if (!points || !commas) e.mark = shown_by(points, commas);
     return e;
@@ -64,13 +66,15 @@ static char choose(const tally_dialect *f, const tally_csv_slot *s,
     const char own = shown_by(p->points, p->commas), trained = s->to->mark;
     const bool same_separator = f->separator == schema->separator;
 
-    if (trained && !e.contradicts) {
+    if (trained && !e.contradictions) {
         const bool groups = p->ambiguous && p->ambiguous != trained;
 
         if (!groups || same_separator || own || e.mark == trained) return trained;
         return (char)(by_separator(f, p, false) == trained ? trained : 0);
     }
-    if (trained && p->ambiguous && same_separator) return 0;
+    /* One cell with the other mark may be a typing error. */
+    if (trained && p->ambiguous && same_separator && (!e.mark || e.contradictions == 1))
+        return 0;
     if (own) return own;
     if (e.mark || !p->ambiguous) return e.mark;
     return by_separator(f, p, !schema->separator);
