@@ -9,24 +9,43 @@
 #include <string.h>
 #include <strings.h>
 
-tally_named_split tally_split_of_path(const char *path, bool whole_names)
+static bool is_word(const char *text, size_t length, const char *word)
 {
-    static const struct {
-        const char *word;
-        tally_named_split split;
-    } words[] = {
-        {"train",      TRAIN     },
-        {"training",   TRAIN     },
-        {"test",       TEST      },
-        {"testing",    TEST      },
-        {"eval",       TEST      },
-        {"evaluation", TEST      },
-        {"validation", VALIDATION},
-        {"valid",      VALIDATION},
-        {"val",        VALIDATION},
-        {"dev",        VALIDATION}
+    return strlen(word) == length && strncasecmp(text, word, length) == 0;
+}
+
+bool tally_split_is_ending(const char *word, size_t length)
+{
+    static const char *const endings[] = {"",        "set",    "data",
+                                          "dataset", "images", "imgs"};
+
+    for (size_t i = 0; i < sizeof endings / sizeof *endings; i++)
+        if (is_word(word, length, endings[i])) return true;
+    return false;
+}
+
+tally_named_split tally_split_of_word(const char *word, size_t length)
+{
+    static const char *const names[EVALUATION + 1][6] = {
+        [TRAIN] = {"train",       "training", "trn"},
+        [VALIDATION] = {"val",             "valid",                   "validation", "validate", "validating", "dev"},
+        [TEST] = {"test", "testing","tst", "holdout"},
+        [EVALUATION] = {"eval",        "evaluation"                 }
     };
 
+    for (tally_named_split s = TRAIN; s <= EVALUATION; s++)
+        for (size_t i = 0; i < sizeof *names / sizeof **names && names[s][i]; i++) {
+            const size_t n = strlen(names[s][i]);
+
+            if (n <= length && is_word(word, n, names[s][i]) &&
+                tally_split_is_ending(word + n, length - n))
+                return s;
+        }
+    return UNNAMED;
+}
+
+tally_named_split tally_split_of_path(const char *path, bool whole_names)
+{
     tally_named_split found = UNNAMED;
 
     for (const char *p = path; *p; p += *p != '\0') {
@@ -34,10 +53,9 @@ tally_named_split tally_split_of_path(const char *path, bool whole_names)
 
         while (whole_names ? *p && !strchr("/.", *p) : isalpha((unsigned char)*p))
             p++;
-        for (size_t i = 0; i < sizeof words / sizeof *words; i++)
-            if (strlen(words[i].word) == (size_t)(p - word) &&
-                strncasecmp(word, words[i].word, (size_t)(p - word)) == 0)
-                found = words[i].split;
+        const tally_named_split split = tally_split_of_word(word, (size_t)(p - word));
+
+        if (split != UNNAMED) found = split;
     }
     return found;
 }

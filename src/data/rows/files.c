@@ -183,7 +183,7 @@ static tally_status choose_splits(tally_example_files *f, const tally_file_list 
                                   const char *folder, split role)
 {
     TALLY_SCOPED split *of = tally_allocate(all->count, sizeof *of);
-    split to[] = {TRAIN, VALIDATION, TEST, UNUSED, UNUSED};
+    split to[] = {TRAIN, VALIDATION, TEST, UNUSED, UNUSED, UNUSED};
     size_t count[UNUSED + 1] = {0};
     bool is_one_set = all->are_documents;
 
@@ -197,6 +197,10 @@ static tally_status choose_splits(tally_example_files *f, const tally_file_list 
             strcmp(tally_json_text_at(json_object_get(f->card, "files"), name),
                    "train") == 0;
     }
+    const split evaluation = count[TEST] && !count[VALIDATION] ? VALIDATION : TEST;
+
+    for (size_t i = 0; i < all->count; i++)
+        if (of[i] == EVALUATION) count[of[i] = evaluation]++;
     f->is_train_unnamed = !count[TRAIN] && count[UNNAMED];
     for (size_t i = 0; role == UNNAMED && f->is_train_unnamed && i < all->count; i++)
         if (of[i] < UNNAMED && tally_split_word_is_inner(name_in(folder, all->path[i])))

@@ -1,11 +1,14 @@
 """data_files.py [CHECK...]: incomplete folders of parts, and folders that change under a run."""
 
 import array
+import bz2
 import gzip
 import io
 import json
+import lzma
 import os
 import random
+import re
 import shlex
 import shutil
 import signal
@@ -156,6 +159,44 @@ def check_names():
     assert len(done.stdout.splitlines()) == 81
     done = run("predict", "model", folder("tested", "orders.csv", "test_orders.csv"), "--quiet")
     assert len(done.stdout.splitlines()) == 41 and "tested/orders.csv" in done.stderr
+
+
+def check_split_names():
+    def sizes(name, *files):
+        for count, file in enumerate(files, 1):
+            write(f"{name}/{file}", rows() + (count - 1) * rows().partition(b"\n")[2])
+        return run("train", "--data", name, *TABLE, "--steps", 1).stderr
+
+    assert "40 training, 80 validation and 120 test samples" in sizes("evaluated", "train.csv", "eval.csv", "test.csv")
+    assert "40 training, 80 validation and 120 test samples" in sizes("developed", "train.csv", "dev.csv", "eval.csv")
+    assert "40 training, 80 validation and 120 test samples" in sizes("sets", "TrainSet.csv", "valdata.csv", "holdout.csv")
+
+
+def check_checksums():
+    """The bytes that follow a tar archive are read only for their checksum."""
+    table = archive([("t.csv", rows() + 4000 * rows().partition(b"\n")[2])])
+    for name, content, kind in ("table", table, TABLE), ("shard", shard(), IMAGES):
+        for extension, compress, at in ("gz", gzip.compress, -6), ("xz", lzma.compress, -28), ("bz2", bz2.compress, -3):
+            path, packed = f"{name}-{extension}/0.tar.{extension}", bytearray(compress(content + bytes(1 << 21)))
+            data = path if kind is TABLE else f"{name}-{extension}"
+            write(path, packed + bytes(512 * (extension == "gz")))
+            train(data, kind, "--steps", 1)
+            packed[at] ^= 1
+            write(path, packed)
+            assert path in train(data, kind, "--steps", 1, code=4).stderr
+
+
+def check_decimal_marks():
+    """With three decimals, most numbers could also have a thousands separator."""
+    for separator in ",;":
+        name = f"marks{ord(separator)}"
+        text = "a,b,y\n" + "".join(f"{1 + i % 9 + draw.random() / 2:.3f},{draw.random() / 2:.3f},{int(i % 9 > 4)}\n" for i in range(60))
+        write(f"{name}/part-0.csv", text.replace(",", separator).encode())
+        write(f"{name}/part-1.csv", text.replace(",", ";").replace(".", ",").encode())
+        train(name, TABLE, "--steps", 20, "--output", f"{name}-run")
+        first, second = ([re.split("[,;]" if i == 0 else ";", line)[-1].replace(",", ".") for line in
+                          run("predict", f"{name}-run", f"{name}/part-{i}.csv").stdout.splitlines()] for i in range(2))
+        assert first == second and len(set(first)) > 50
 
 
 def check_tar_files():

@@ -2,6 +2,7 @@
 
 #include "data/image/folder/names.h"
 
+#include "data/files/split_words.h"
 #include "data/image/decode/decode.h"
 #include "data/io/file_name.h"
 
@@ -9,58 +10,20 @@
 #include <string.h>
 #include <strings.h>
 
-static const struct {
-    const char *word;
-    int split;
-} words[] = {
-    {"train",      TALLY_TRAIN   },
-    {"test",       TALLY_TEST    },
-    {"val",        TALLY_VALIDATE},
-    {"valid",      TALLY_VALIDATE},
-    {"validation", TALLY_VALIDATE},
-    {"training",   TALLY_TRAIN   },
-    {"trn",        TALLY_TRAIN   },
-    {"testing",    TALLY_TEST    },
-    {"tst",        TALLY_TEST    },
-    {"holdout",    TALLY_TEST    },
-    {"validate",   TALLY_VALIDATE},
-    {"validating", TALLY_VALIDATE},
-    {"dev",        TALLY_VALIDATE},
-    {"eval",       TALLY_VALIDATE},
-    {"evaluation", TALLY_VALIDATE},
-};
-
-static const char *const endings[] = {"",        "s",      "set", "data",
-                                      "dataset", "images", "imgs"};
-
 static const char *const placeholders[] = {
     "images",     "image",      "imgs",     "img",          "jpg",     "jpeg",
     "png",        "JPEGImages", "data",     "all",          "unknown", "unlabeled",
     "unlabelled", "unsorted",   "no_label", "unclassified", "no_class"};
 
-static bool is_among(const char *word, size_t length, const char *const *list, size_t n)
-{
-    for (size_t i = 0; i < n; i++)
-        if (strlen(list[i]) == length && strncasecmp(word, list[i], length) == 0)
-            return true;
-    return false;
-}
-
-static bool is_ending(const char *word, size_t length)
-{
-    return is_among(word, length, endings, sizeof endings / sizeof *endings);
-}
-
+/* A folder may have the plural, as in tests.  The layout decides whether eval is the test set. */
 static int split_of_word(const char *word, size_t length)
 {
-    for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
-        const size_t n = strlen(words[i].word);
+    tally_named_split split = tally_split_of_word(word, length);
 
-        if (n <= length && strncasecmp(word, words[i].word, n) == 0 &&
-            is_ending(word + n, length - n))
-            return words[i].split;
-    }
-    return TALLY_NO_SPLIT;
+    if (split == UNNAMED && tolower((unsigned char)word[length - 1]) == 's')
+        split = tally_split_of_word(word, length - 1);
+    if (split == EVALUATION) return TALLY_VALIDATE;
+    return split == UNNAMED ? TALLY_NO_SPLIT : (int)split;
 }
 
 /* A word ends where the letters do, or before a capital.  Any other byte stands alone. */
@@ -93,7 +56,8 @@ bool tally_name_is_only_split(const char *name)
     for (const char *at = name; *at; at += word_length(at)) {
         const size_t n = word_length(at);
 
-        if (n > 1 && !is_ending(at, n) && split_of_word(at, n) == TALLY_NO_SPLIT)
+        if (n > 1 && !tally_split_is_ending(at, n) &&
+            split_of_word(at, n) == TALLY_NO_SPLIT)
             return false;
     }
     return tally_split_of_name(name) != TALLY_NO_SPLIT;
@@ -101,8 +65,9 @@ bool tally_name_is_only_split(const char *name)
 
 bool tally_name_is_placeholder(const char *name)
 {
-    return is_among(name, strlen(name), placeholders,
-                    sizeof placeholders / sizeof *placeholders);
+    for (size_t i = 0; i < sizeof placeholders / sizeof *placeholders; i++)
+        if (strcasecmp(name, placeholders[i]) == 0) return true;
+    return false;
 }
 
 bool tally_name_is_hidden(const char *name)
