@@ -12,6 +12,7 @@ LEARNED.  The margin thus forgives at most a sixth of what torchrun has learned,
 """
 
 import argparse
+import itertools
 import json
 import os
 import pathlib
@@ -25,37 +26,41 @@ from habits import spelled_out
 
 MARGIN, LEARNED, RANKS = 1.5, 0.25, 2
 LOOPS_PER_JOB = 50  # the tests give mpirun a time limit
-PROGRAM = pathlib.Path(__file__).with_name("train.py")
+HERE = pathlib.Path(__file__).parent
 
 
-def launcher(strategy):
-    if strategy == "torchrun":
-        return [sys.executable, "-m", "torch.distributed.run", "--standalone", "--nproc-per-node", str(RANKS)]
+def command(folder, cases):
+    strategies, names = zip(*cases)
+    program = [HERE / "train.py", folder, *names]
+    if strategies[0] == "torchrun":
+        return [sys.executable, "-m", "torch.distributed.run", "--standalone", "--nproc-per-node", str(RANKS), *program]
+    if len(set(strategies)) > 1:
+        program = [HERE / "switch_strategies.py", folder, *itertools.chain(*cases)]
     return [*shlex.split(os.environ.get("MPIEXEC", "mpirun --oversubscribe --bind-to none")), "-n", str(RANKS),
-            sys.executable, "-m", "tally.torch", "--strategy", strategy, "--group-size", "1"]
+            sys.executable, "-m", "tally.torch", "--strategy", strategies[0], "--group-size", "1", *program]
 
 
-def run(strategy, names):
-    """For each loop, the results of its ranks, or the output of the job that it ended.  A new job runs the rest."""
-    results = []
-    while batch := names[len(results):][:LOOPS_PER_JOB]:
+def run(strategies, names):
+    """For each strategy and loop, the results of its ranks, or the output of the job that it ended.  A new job runs the rest."""
+    cases, results = list(itertools.product(strategies, names)), []
+    while batch := cases[len(results):][:LOOPS_PER_JOB]:
         with tempfile.TemporaryDirectory() as folder:
             files = [pathlib.Path(folder, f"{rank}.jsonl") for rank in range(RANKS)]
             for file in files:
                 file.touch()
-            job = subprocess.run([*launcher(strategy), PROGRAM, folder, *batch], text=True,
-                                 stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+            job = subprocess.run(command(folder, batch), text=True, stdin=subprocess.DEVNULL,
+                                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
             done = list(zip(*([json.loads(line) for line in file.read_text().splitlines()] for file in files)))
         if job.returncode or len(done) < len(batch):
             del done[len(batch) - 1:]  # a failure at the exit counts for the last loop
             done.append(f"the job ends with code {job.returncode}:\n" + "\n".join(job.stdout.splitlines()[-40:]))
         results += done
-    return dict(zip(names, results))
+    return {strategy: dict(zip(names, results[number * len(names):])) for number, strategy in enumerate(strategies)}
 
 
 def references(names, cache):
     known = json.loads(cache.read_text()) if cache and cache.exists() else {}
-    known.update(run("torchrun", [name for name in names if name not in known]))
+    known.update(run(["torchrun"], [name for name in names if name not in known])["torchrun"])
     if cache:
         cache.write_text(json.dumps(known))
     return known
@@ -110,7 +115,7 @@ def main():
     names = list(dict.fromkeys(spelled_out(name) for word in arguments.loops for name in expand(word)))
     known = references(names, arguments.cache)
     valid = judge("torchrun", {name: known[name] for name in names}, known)
-    passed = [judge(strategy, run(strategy, valid), known) for strategy in arguments.strategies.split(",")]
+    passed = [judge(strategy, results, known) for strategy, results in run(arguments.strategies.split(","), valid).items()]
     return 0 if all(loops == names for loops in passed) else 1
 
 

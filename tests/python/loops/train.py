@@ -322,11 +322,7 @@ class Loop:
                 "logs": digest(value.nan_to_num() for value in self.logged)}
 
 
-FOLDER, *NAMES = sys.argv[1:]
-warnings.filterwarnings("ignore", ".*(lr_scheduler.step|broadcast_buffers)")
-dist.init_process_group("gloo")
-RANK, SIZE = dist.get_rank(), dist.get_world_size()
-for name in NAMES:
+def train(name):
     faulthandler.dump_traceback_later(HANG_SECONDS, exit=True)
     loop = Loop(name)
     loop.run()
@@ -336,6 +332,13 @@ for name in NAMES:
     dist.barrier()
     del loop
     gc.collect()
-    if name == NAMES[0]:
-        gc.freeze()  # PyTorch's modules, which make each collection slow
-dist.destroy_process_group()
+    gc.freeze()  # PyTorch's modules make each collection slow
+
+
+warnings.filterwarnings("ignore", ".*(lr_scheduler.step|broadcast_buffers)")
+dist.init_process_group("gloo")
+FOLDER, RANK, SIZE = sys.argv[1], dist.get_rank(), dist.get_world_size()
+if __name__ == "__main__":
+    for name in sys.argv[2:]:
+        train(name)
+    dist.destroy_process_group()
