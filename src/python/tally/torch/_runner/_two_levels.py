@@ -160,8 +160,9 @@ class TwoLevels:
     # ---- the end ----
 
     def _finish_training(self) -> None:
-        if (steps := self._local.clock + self._models.exchanges) > self._finished_steps:
-            self._finished_steps = steps
+        """Only local steps leave something to do."""
+        if self._local.clock > self._finished_steps:
+            self._finished_steps = self._local.clock
             self._local.pauses.before_collective(waits=True)
             _invariants.check_same_step(self._local.clock)
             self._local.finish()
