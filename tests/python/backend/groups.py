@@ -287,6 +287,43 @@ def test_parameter_that_one_group_uses():
     assert torch.equal(everyone[0], everyone[3]) and model.module.extra.any() and model.module.unused == 1
 
 
+class Buffered(nn.Module):
+    """Training reads a small and a large buffer, which begin to change in the sixth step."""
+
+    def __init__(self):
+        super().__init__()
+        self.model, self.norm = mlp(), nn.BatchNorm1d(8)
+        for name, size in ("shift", 8), ("table", 1 << 15), ("mask", 1 << 15):
+            self.register_buffer(name, torch.zeros(size))
+
+    def forward(self, x):
+        if self.training and self.norm.num_batches_tracked >= 5:
+            self.shift += x.mean(0)
+            self.table[:8] += x[0]
+        return self.model(self.norm(x) + self.shift + self.table[:8] + self.mask[:8])
+
+
+def test_one_rank_validates_through_the_wrapper():
+    def run(model, validator, mode):
+        optimizer, outputs = adam(model), []
+        for step in range(STEPS):
+            if step % 3 == 0 and RANK == validator:
+                with torch.no_grad():
+                    outputs += [model.train(mode)(X[-1, 0]) for _ in range(2)]
+            train(model.train(), [step], optimizer)
+        return torch.cat([weights(model), *[output.flatten() for output in outputs]])
+
+    for validator, mode in (0, False), (0, True), (3, False):
+        use("--strategy allreduce")
+        expect(run(DDP(Buffered()), validator, mode), run(copy.deepcopy(DDP(Buffered())), validator, mode))  # a copy is plain DDP
+        for flags in "--compression bf16", "--strategy vote", "--strategy powersgd", "--strategy diloco --mix.every 4", LOSSLESS:
+            use(flags)
+            model = DDP(Buffered())
+            run(model, validator, mode)
+            everyone = of_all_ranks(weights(model.eval()))
+            assert torch.equal(everyone[0], everyone[3]), flags
+
+
 def test_local_steps():
     for create in ddp, fsdp:
         use("--strategy diloco --mix.every 5")

@@ -45,7 +45,7 @@ _FSDP, _STATE_DICT = "torch.distributed.fsdp._fully_shard", "torch.distributed.c
 _PRIVATE_FOR_GROUPS = {
     "ddp_after_forward": "torch.nn.parallel:DistributedDataParallel._post_forward",
     "ddp_before_forward": "torch.nn.parallel:DistributedDataParallel._pre_forward",
-    "ddp_sync_buffers": "torch.nn.parallel:DistributedDataParallel._sync_buffers",
+    "ddp_broadcast_buffers": "torch.nn.parallel:DistributedDataParallel._distributed_broadcast_coalesced",
     "ddp_update_group": "torch.nn.parallel:DistributedDataParallel._update_process_group",
     "find_tensors": "torch.nn.parallel.distributed:_find_tensors",
     "fsdp_after_backward": f"{_FSDP}._fsdp_state:FSDPState._root_post_backward_final_callback",

@@ -22,6 +22,8 @@ from tally.torch._runner._models import register_builtin_hook
 from tally.torch._runner._plain_ddp import PlainReduction
 from tally.torch._torch_internals import attribute, patch, patch_private, private
 
+_SMALL_BUFFER_BYTES = 1 << 16  # a larger one, such as a causal mask, is sent only if its hashes differ
+
 
 def _buffers(module: Callable[[], Any], ignored: Collection[str]) -> list[torch.Tensor]:
     """Through ``.data``, because the graph of an earlier forward pass may have saved a buffer."""
@@ -34,7 +36,6 @@ class GroupedDDP:
     def __init__(self, models: GroupedModels, warn: Callable[[str], None]) -> None:
         self._models, self._groups, self._warn = models, models.groups, warn
         self._buckets: dict[PlainReduction, list[tuple[torch.Tensor, dict[_replicas.Replica, torch.Tensor], Any, Any]]] = {}
-        self._passes: weakref.WeakKeyDictionary[Any, int] = weakref.WeakKeyDictionary()  # 0: buffers differ in training
         self._plain: weakref.WeakKeyDictionary[Any, PlainReduction] = weakref.WeakKeyDictionary()  # of those with our hook
         self._optional: weakref.WeakKeyDictionary[Any, list[_replicas.Replica]] = weakref.WeakKeyDictionary()  # may be unused
         patch(DistributedDataParallel, "__init__", self._create)
@@ -44,7 +45,7 @@ class GroupedDDP:
         patch_private("check_default_group", lambda *_: None)  # a copy works over all ranks
         patch_private("ddp_before_forward", torch.compiler.disable(self._before_forward))
         patch_private("ddp_after_forward", torch.compiler.disable(models.end_graph))
-        patch_private("ddp_sync_buffers", torch.compiler.disable(self._sync_buffers))
+        patch_private("ddp_broadcast_buffers", torch.compiler.disable(self._broadcast_buffers))
 
     def _create(self, original: Any, ddp: Any, *args: Any, **kwargs: Any) -> None:
         arguments = inspect.signature(original).bind(ddp, *args, **kwargs).arguments
@@ -133,22 +134,16 @@ class GroupedDDP:
             replica.was_trainable |= replica.parameter.requires_grad
         return original(ddp, *args, **kwargs)
 
-    def _sync_buffers(self, original: Any, ddp: Any) -> None:
-        """Extends DDP's broadcast to all groups where it matters.  Training does not read running statistics, and
-        other buffers are compared whenever the number of passes has doubled, until they differ."""
-        original(ddp)
+    def _broadcast_buffers(self, original: Any, ddp: Any, buffers: list[torch.Tensor], *args: Any) -> None:
+        """Extends DDP's broadcast to all groups.  One rank may be validating while the others are in their next
+        training pass, so nothing here may depend on the model's mode."""
         if self._models.exchange is None or ddp not in self._plain or ddp.process_group.size() > self._groups.size:
-            return
-        passes = self._passes.get(ddp, 1)
-        self._passes[ddp] = passes and passes + 1
-        if ddp.module.training and passes & (passes - 1):
-            return
-        unread = {name for prefix, part in ddp.module.named_modules() if part.training and hasattr(part, "track_running_stats")
-                  for name, _ in part.named_buffers(prefix, recurse=False)}
-        buffers = _buffers(lambda: ddp.module, {*ddp.parameters_to_ignore, *unread})
-        if buffers and (different := find_different(buffers, default())):
-            self._groups.copy_from_first_group(different, [0] * len(different))
-            self._passes[ddp] *= not ddp.module.training
+            return original(ddp, buffers, *args)
+        sent = [buffer for buffer in buffers if buffer.nbytes <= _SMALL_BUFFER_BYTES]
+        if large := [buffer for buffer in buffers if buffer.nbytes > _SMALL_BUFFER_BYTES]:
+            sent += find_different(large, default())
+        if sent:
+            private("broadcast_coalesced")(dist.group.WORLD, sent, *args)
 
     def _reduce_bucket(self, plain: PlainReduction, bucket: Any) -> Any:
         """The last bucket completes the futures of all."""
