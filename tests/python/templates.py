@@ -16,8 +16,6 @@ from pathlib import Path
 from tokenizers import Tokenizer, decoders, models, pre_tokenizers, trainers
 from transformers import PreTrainedTokenizerFast
 
-WITHOUT_PYTHON = {"smollm2", "qwen2", "qwen2_base", "qwen2_5", "qwen2_5_v2", "qwen2_5_base", "qwen3", "qwen3_v2",
-                  "llama3", "llama3_1", "mistral"}
 TOOLS = [{"type": "function", "function": {"name": "weather", "description": "Tells the <b>weather</b> in Zürich.",
                                            "parameters": {"type": "object", "required": ["city"], "properties": {
                                                "city": {"type": "string", "description": "Where."},
@@ -120,8 +118,6 @@ def compare(program, work, paths):
                 differences.append(f"{path.stem}, {name}: {difference}")
             else:
                 equal[name].add(path)
-            if path.parent.parent.name == "trl" and path.stem in WITHOUT_PYTHON and name == "think tags":
-                assert not found["jinja"], f"{path} is not known exactly"
     return differences, refusals, equal
 
 

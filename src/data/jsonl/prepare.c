@@ -16,7 +16,7 @@ typedef struct summary {
     tally_example_counts counts;
     tally_unit_lines lines;
     uint64_t hash, records, are_pairs;
-    uint64_t chats, ran_jinja; /* bits, by place in tally_tokenizing.chat */
+    uint64_t chats; /* bits, by place in tally_tokenizing.chat */
     uint64_t first_chat;
 } summary;
 
@@ -45,7 +45,7 @@ static tally_status begin_unit(workspace *w, const tally_example_split *p, size_
     z->records = p->settings.records;
     z->are_pairs = p->settings.are_pairs;
     z->first_chat = NULL;
-    z->used_chats = z->ran_jinja = 0;
+    z->used_chats = 0;
     tally_ragged_close(&z->rows);
     z->rows = (tally_ragged_writer){to, p->input.block_bytes};
     tally_columns_close(&z->columns);
@@ -92,7 +92,6 @@ static tally_status build(void *context, size_t unit, void **kept,
     s.records = z->records;
     s.are_pairs = z->are_pairs;
     s.chats = z->used_chats;
-    s.ran_jinja = z->ran_jinja;
     s.first_chat = z->first_chat ? (uint64_t)(z->first_chat - z->chat) : 0;
     add_summary(tally_unit_summary(to), &s, z->columns.unseen);
     return TALLY_OK;
@@ -146,7 +145,6 @@ static tally_status merge_summary(summary *s, json_t *unseen, tally_passage byte
     if (!s->chats) s->first_chat = more->first_chat;
     s->records += more->records;
     s->chats |= more->chats;
-    s->ran_jinja |= more->ran_jinja;
     s->hash = tally_row_hash_join(s->hash, more->hash, more->counts.examples);
     merge_counts(&s->counts, &more->counts, tally_lines_before(lines, more->lines));
     json_object_foreach_safe(unseen, next, key, value)
@@ -203,7 +201,6 @@ static tally_status merge(tally_example_split *p, tally_tokenizing *z)
     TALLY_TRY(check_pairs(z->records, z->are_pairs, &s));
     if (s.records) z->are_pairs = s.are_pairs;
     z->records += s.records;
-    z->ran_jinja |= (unsigned)s.ran_jinja;
     for (tally_example_kind kind = 0; kind < TALLY_EXAMPLE_TEXT; kind++)
         if (s.chats >> kind & 1) TALLY_TRY(tally_tokenizing_open_chat(z, kind));
     if (s.chats && !z->first_chat) z->first_chat = &z->chat[s.first_chat];
@@ -255,7 +252,7 @@ static tally_status hash_settings(const tally_example_split *p,
 
 tally_status tally_example_split_prepare(tally_example_split *p, tally_tokenizing *z)
 {
-    tally_store_input how = {"examples 1",   .bytes = 2 * p->input.bytes,
+    tally_store_input how = {"examples 2",   .bytes = 2 * p->input.bytes,
                              .build = build, .close_workspace = close_workspace,
                              .context = p,   .file = tally_input_file};
 

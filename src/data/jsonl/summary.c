@@ -69,9 +69,7 @@ static void report_chat(tally_source *s, size_t *used, const tally_tokenizing *z
     const char *whose =
         json_object_get(z->tokens->chat_settings, "adopted") ? "adapter's" : "model's";
 
-    if (c->is_models && c->name && !(z->ran_jinja >> kind & 1))
-        APPEND(s, used, "; chat format %s from the %s template", c->name, whose);
-    else if (c->is_models)
+    if (c->is_models)
         APPEND(s, used, "; the %s chat template", whose);
     else if (c->is_template)
         APPEND(s, used, "; chat template %.200s", z->format);

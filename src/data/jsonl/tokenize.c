@@ -80,7 +80,6 @@ static tally_status encode(tally_tokenizing *z, tally_strbuf *to, unsigned *rema
     if (!z->first_chat) z->first_chat = chat;
     chat->mask = z->mask;
     TALLY_TRY(tally_chat_encode(chat, &z->encoder, x->talk, to));
-    z->ran_jinja |= (unsigned)chat->ran_jinja << kind;
     *remarks |= chat->remarks;
     return TALLY_OK;
 }

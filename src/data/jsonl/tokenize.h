@@ -43,8 +43,8 @@ typedef struct tally_tokenizing {
     /* The chat format of each kind of example, opened by its first example.  With `format` the
      * first serves all kinds. */
     tally_chat chat[TALLY_EXAMPLE_TEXT];
-    const tally_chat *first_chat;   /* of the first example with a prompt, or NULL */
-    unsigned used_chats, ran_jinja; /* bits, by place in `chat` */
+    const tally_chat *first_chat; /* of the first example with a prompt, or NULL */
+    unsigned used_chats;          /* bits, by place in `chat` */
     tally_encoder encoder;
     tally_example example;
     tally_strbuf sequence[2]; /* the second is that of a rejected answer */

@@ -55,9 +55,7 @@ typedef struct tally_chat {
     const char *jinja;                /* the template to export with the model */
     bool is_template;                 /* `jinja` decides the text, and not a format */
     bool is_models;                   /* it is the model's own template */
-    bool is_guessed;                  /* the format stands for it as in chat/guess.c */
     tally_chat_mask mask;             /* the caller may set it */
-    bool ran_jinja;                   /* for the last conversation */
     unsigned remarks;                 /* bits, of the last conversation */
 
     json_t *templates;           /* owned; by name, with "default" */

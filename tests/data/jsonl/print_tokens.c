@@ -98,9 +98,8 @@ static tally_status add_chat(tally_chat *c, tally_conversation talk, json_t *to)
     tally_encoder_close(&e);
     TALLY_TRY(status);
     append(list, ids.at, ids.n / sizeof(uint32_t));
-    json_object_update_new(to, json_pack("{s:O, s:b, s:b}", "ids", list, "joined",
-                                         c->remarks >> TALLY_JOINS_PARTS & 1, "jinja",
-                                         c->python != NULL));
+    json_object_update_new(to, json_pack("{s:O, s:b}", "ids", list, "joined",
+                                         c->remarks >> TALLY_JOINS_PARTS & 1));
     talk.count--;
     TALLY_TRY(tally_chat_prompt(c, talk, (tally_token_sink){append, prompt}));
     json_object_set(to, "prompt", prompt);
