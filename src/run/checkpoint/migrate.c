@@ -173,6 +173,9 @@ static void migrate_texts(migration *m)
                                      : *hash && !strchr(hash, '-'))
         set(m, m->schema, "basic_tokenizer", json_true());
     if (!has_source(m, "jsonl") && !has_source(m, "labeled_text")) return;
+    /* Up to 1.1 this mask also counted the questions after the first. */
+    m->may_read_other_rows |=
+        strstr(tally_json_text_at(m->options, "data"), "mask=turn") != NULL;
     m->may_read_other_rows |= !has_key(m->schema, "reader");
     json_object_del(m->schema, "reader");
 }

@@ -30,6 +30,11 @@ for remedy in "--data.template roles" "--adapter.modules_to_save embed_tokens+lm
     ! grep -q untrained err || fail "$remedy does not help"
 done
 
+# ---- the mask turn adds the separator after each answer, and no question ----
+echo "{\"messages\": [$ask, $answer, $ask, $answer]}" >turns.jsonl
+shows "User: Q~~Assistant:« A<|endoftext|>~~»User: Q~~Assistant:« A<|endoftext|>~~»" --data turns.jsonl \
+    --data.template roles --data.mask turn
+
 # ---- templates ----
 cat >base/chat_template.jinja <<'END'
 {%- set system = messages[0].content if messages[0].role == 'system' else 'Be kind.' %}

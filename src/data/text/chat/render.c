@@ -81,7 +81,8 @@ static tally_status end_answer(renderer *r, size_t answer, bool counts)
     const size_t count = r->tokens->n / sizeof end - first;
     size_t i = 0;
 
-    while (i + 1 < count && i < r->prompt.n / sizeof end && token[i] == prompt[i])
+    while (i + 1 < count && i < r->prompt.n / sizeof end &&
+           (token[i] & ~TALLY_COUNTED) == prompt[i])
         i++;
     for (; counts && i < count; i++)
         token[i] |= TALLY_COUNTED;
