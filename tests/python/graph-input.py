@@ -247,26 +247,47 @@ class Graphs(unittest.TestCase):
         table[["a", "b"]].to_csv("edges.csv", index=False)
         expected = weights(TABLES)
         for columns, header, option in [("day a b", True, "a+b"), ("a day b", False, "1+3"), ("time a b", True, "a+b"),
-                                        ("a b day", ["a", "b", "target"], "a+b")]:
+                                        ("time a b", False, "2+3"), ("a b day time", True, "a+b"),
+                                        ("a b day", ["a", "b", "target"], "a+b"),
+                                        ("a b day time", ["a", "b", "from", "to"], "a+b")]:
             table[columns.split()].to_csv("edges.csv", index=False, header=header)
-            self.expect_error(TABLES, f"--data.endpoints {option}")
-            self.assertEqual(weights(f"{TABLES} --data.endpoints {option}"), expected, columns)
-        for columns, header in [("a b day time", True), ("day a b", ["day", ":START_ID(Paper)", "cited:END_ID"])]:
-            table[columns.split()].to_csv("edges.csv", index=False, header=header)
+            self.expect_error(TABLES, "has node IDs too; --data.endpoints")
+            self.assertEqual(weights(f"{TABLES} --data.endpoints {option} --data.weight none"), expected, columns)
+        for columns, header in [("a b year", True), ("a b day", True), ("a b day time", ["from", "to", "a", "b"]),
+                                ("day year a b", ["day", "year", "from", "to"]),
+                                ("day a b", ["day", ":START_ID(Paper)", "cited:END_ID"])]:
+            table.assign(year=2000 + table.day)[columns.split()].to_csv("edges.csv", index=False, header=header)
             self.assertEqual(weights(TABLES), expected, columns)
-        table.assign(b=RANDOM.permutation(TARGET)).to_csv("edges.csv", index=False)
-        self.assertIn("could be too; --data.endpoints", warnings_of(TABLES))
+        table[["a", "b", "day"]].to_csv("edges.csv", index=False, header=False)
+        self.assertEqual(weights(TABLES), weights(f"{TABLES} --data.endpoints 1+2 --data.weight 3"))
 
-    def test_attributes_may_be_named_from_and_to(self) -> None:
+    def test_predict_refuses_ambiguous_endpoints(self) -> None:
         nodes(np.arange(N)).to_csv("nodes.csv", index=False)
-        hour = np.arange(len(SOURCE)) % 5
-        for target in TARGET, TARGET[::-1]:
-            table = pd.DataFrame({"a": SOURCE, "b": target, "from": 8 + hour, "to": 13 + hour})
-            table.to_csv("edges.csv", index=False)
-            self.assertIn("but a and b could be too; --data.endpoints", warnings_of(TABLES))
-            self.assertNotIn("endpoints", warnings_of(f"{TABLES} --data.endpoints from+to"))
-            table.assign(time=np.roll(SOURCE, 7)).to_csv("edges.csv", index=False, header=["from", "to", "a", "b", "time"])
-            self.assertNotIn("endpoints", warnings_of(TABLES))
+        edges(np.arange(N)).to_csv("edges.csv", index=False)
+        weights(f"{TABLES} --output plain-edges")
+        expected = output("predict plain-edges")
+        edges(np.arange(N)).assign(time=SOURCE[::-1]).to_csv("edges.csv", index=False)
+        self.assertIn("--data.endpoints citing+cited", " ".join(run("predict plain-edges").stderr.split()))
+        self.assertEqual(run("predict plain-edges").returncode, 2)
+        self.assertEqual(output("predict plain-edges --data.endpoints citing+cited"), expected)
+
+    def test_a_stored_run_keeps_ambiguous_endpoints(self) -> None:
+        stored = Path(__file__).parent.parent / "compat/8"
+        table = pd.read_csv(stored / "data/edges.csv")
+        words = f"predict {stored}/runs/graph-tables {stored}/data/nodes.csv --edges"
+        table.assign(time=np.roll(table.source, 1)).rename(columns={"source": "a"}).to_csv("edges.csv", index=False)
+        done = run(f"{words} edges.csv")
+        self.assertEqual(done.stdout, output(f"{words} {stored}/data/edges.csv"))
+        self.assertIn("ambiguous", done.stderr)
+
+    def test_an_endpoint_may_have_few_nodes(self) -> None:
+        nodes(np.arange(N)).to_csv("nodes.csv", index=False)
+        table = pd.DataFrame({"student": SOURCE, "minutes": TARGET % 200, "course": TARGET % 30})
+        table.to_csv("edges.csv", index=False)
+        self.expect_error(TABLES, "column course has node IDs too; --data.endpoints student+minutes")
+        expected = weights(f"{TABLES} --data.endpoints student+course")
+        table[["student", "course"]].to_csv("edges.csv", index=False)
+        self.assertEqual(weights(TABLES), expected)
 
     def test_a_period_without_nodes_is_no_edge(self) -> None:
         nodes(np.arange(N)).to_csv("nodes.csv", index=False)
@@ -290,15 +311,6 @@ class Graphs(unittest.TestCase):
             self.assertIn(f"skipped 151 of {len(pairs)} edges", warnings_of(f"{words} {skip}"))
         pd.DataFrame(np.r_[known, known + N]).to_csv("edges.csv", index=False, header=["a", "b"])
         self.expect_error(f"{TABLES} {skip}", "too many to skip")
-
-    def test_an_endpoint_may_have_few_nodes(self) -> None:
-        r, student = np.random.default_rng(1), np.arange(30, N).repeat(3)
-        course, minutes = 3 * r.integers(10, size=len(student)) + student % 3, r.integers(N, size=len(student))
-        for labeled, target in (np.arange(N) % 29 == 1, course), (np.arange(N) >= 30, np.where(student < 40, 40, course)):
-            pd.DataFrame({"id": np.arange(N), "kind": np.where(labeled & (np.arange(N) >= 30), CLASSES[TRUTH], None)}).to_csv(
-                "nodes.csv", index=False)
-            pd.DataFrame({"student": student, "course": target, "minutes": minutes}).to_csv("edges.csv", index=False)
-            self.assertEqual(weights(TABLES), weights(f"{TABLES} --data.endpoints student+course"))
 
     def test_an_ignored_array_of_a_split_is_named(self) -> None:
         held = np.arange(N) % 5 == 0

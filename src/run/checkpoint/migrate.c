@@ -116,6 +116,8 @@ static void migrate_graph(migration *m)
 
     if (!json_is_object(graph)) return;
     set(m, graph, "random_split", json_string("one_pass"));
+    if (has_key(graph, "table"))
+        set(m, graph, "ambiguous_endpoints", json_string("taken"));
     if (json_object_del(graph, "version") == 0) return;
     set(m, graph, "own_split", json_string("whole"));
     set(m, graph, "endpoints", json_string("whole_names"));

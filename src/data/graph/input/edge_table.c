@@ -1,22 +1,27 @@
 /* edge_table.c — the edges of a graph from a table.
  *
- *     endpoints    the columns with such names as source and target, or else the first two;
- *                  endpoints.c checks either
+ *     endpoints    the columns with such names as source and target, or else the first two
  *     weight       the column with such a name as weight, or the last of three without a header
+ *
+ * Where IDs are integers, a day or a type passes for a node.  So endpoints that are taken by their position are
+ * refused if another column names nodes too.
  *
  * IDs may be words, so the types of the cells do not show a header.  Instead, a line before the first
  * edge is a header if it names no node. */
 
 #include "base/scalar.h"
 #include "base/text.h"
-#include "data/graph/input/endpoints.h"
+#include "data/graph/input/input.h"
 #include "data/graph/node_ids.h"
 #include "data/io/file_name.h"
 #include "data/json.h"
+#include "data/messages/advice.h"
 #include "data/note.h"
 #include "data/rows/files.h"
 #include "data/tabular/csv/csv_parse.h"
 #include "data/tabular/csv/decimal_marks.h"
+
+#include <stdlib.h>
 
 enum { SOURCE, TARGET, WEIGHT, ROLES };
 
@@ -25,22 +30,37 @@ static const char *const usual_names[ROLES] = {
     "target+dst+dest+destination+to+target_id+dst_id+to_id+target_node+to_node+tail+:end_id",
     "weight+weights+edge_weight+w"};
 
+/* Whether other columns than the endpoints name nodes, in all parts of a table. */
+typedef struct endpoint_check {
+    size_t edges, ambiguous;
+    size_t distinct[ROLES]; /* nodes; WEIGHT stands for all other columns */
+    uint8_t *roles_of;    /* owned; for each node, a bit for each role that names it */
+    bool has_period;      /* the columns from and to are attributes */
+    char name[ROLES][64]; /* as --data.endpoints takes them */
+} endpoint_check;
+
 typedef struct edge_reader {
     graph_input *in;
     tally_row_reader *file;
     tally_edge_list *list;
-    graph_endpoints *check; /* of all files */
-    tally_dialect header;   /* only the names of delimited text, if it has some */
+    endpoint_check *check;
+    tally_dialect header; /* only the names of delimited text, if it has some */
     size_t column[ROLES];
-    size_t width;    /* the cells that an edge needs; 0 before the first edge */
+    size_t width; /* the cells that an edge needs; 0 before the first edge */
+    size_t
+        rivals; /* so many other columns of nodes make an edge ambiguous; 0: no check */
     bool has_guess;  /* an endpoint was taken by its position */
-    bool is_checked; /* by endpoints.c */
     bool is_shifted; /* the rows have an index that the header lacks */
 } edge_reader;
 
 static void close_reader(edge_reader *r)
 {
     tally_dialect_close(&r->header);
+}
+
+static void close_check(endpoint_check *e)
+{
+    free(e->roles_of);
 }
 
 static uint32_t node_in(const edge_reader *r, size_t k)
@@ -154,6 +174,11 @@ static bool repeats_header(const edge_reader *r)
 
 /* ---- the columns ---- */
 
+static const tally_dialect *dialect_of(const edge_reader *r)
+{
+    return r->header.name ? &r->header : &r->file->dialect;
+}
+
 static bool has_role(const edge_reader *r, size_t k)
 {
     return k == r->column[SOURCE] || k == r->column[TARGET] || k == r->column[WEIGHT];
@@ -193,16 +218,24 @@ static bool has_row_index(const tally_dialect *d)
                                 "index+unnamed: 0+edge+edge_id");
 }
 
-/* In a,b,from,to the last two are a period if the first edge of the table has its nodes only in the others. */
+/* In a,b,from,to the last two may be a period. */
+static bool may_have_period(const edge_reader *r, const tally_dialect *d)
+{
+    const size_t from = r->column[SOURCE], to = r->column[TARGET];
+
+    return !r->has_guess && !r->in->options->endpoints &&
+           tally_min(from, to) >= has_row_index(d) + 2U &&
+           graph_name_is_one_of(d->name[from], "from") &&
+           graph_name_is_one_of(d->name[to], "to");
+}
+
+/* They are one if the first edge of the table has its nodes only in the others. */
 static bool has_period(const edge_reader *r, const tally_dialect *d)
 {
     const size_t from = r->column[SOURCE], to = r->column[TARGET],
                  first = has_row_index(d);
 
-    if (r->has_guess || r->in->options->endpoints || tally_min(from, to) < first + 2 ||
-        !graph_name_is_one_of(d->name[from], "from") ||
-        !graph_name_is_one_of(d->name[to], "to"))
-        return false;
+    if (!may_have_period(r, d)) return false;
     if (!r->list->skipped.usable && !r->list->skipped.places.count)
         r->check->has_period =
             node_in(r, from) == TALLY_ABSENT && node_in(r, to) == TALLY_ABSENT &&
@@ -269,38 +302,9 @@ static bool is_matrix(const edge_reader *r, const tally_dialect *d)
              graph_name_is_one_of(d->name[r->column[SOURCE]], usual_names[SOURCE]));
 }
 
-/* The parts of a table are checked together, so one with other columns is left out. */
-static tally_status begin_check(edge_reader *r, const tally_dialect *d)
-{
-    const size_t *column = r->column;
-    const size_t chosen[] = {tally_min(column[SOURCE], column[TARGET]),
-                             tally_max(column[SOURCE], column[TARGET])};
-    graph_endpoints *e = r->check;
-    const bool has_only_weight =
-        column[WEIGHT] != GRAPH_NO_COLUMN && d->name && d->columns == 3;
-
-    r->is_checked = !r->in->options->endpoints && d->columns > 2 && !has_only_weight &&
-                    chosen[1] < GRAPH_EDGE_COLUMNS_MAX &&
-                    (!e->count || memcmp(chosen, e->chosen, sizeof chosen) == 0);
-    if (!r->is_checked || e->count) return TALLY_OK;
-    TALLY_TRY(graph_endpoints_open(e, r->in->graph, d->columns));
-    memcpy(e->chosen, chosen, sizeof chosen);
-    e->has_usual_names = !r->has_guess;
-    for (size_t k = has_row_index(d); k < e->count; k++) {
-        graph_edge_column *c = &e->column[k];
-
-        if (k == column[WEIGHT] && (d->name || r->in->options->weight)) continue;
-        if (d->name && *d->name[k] && strlen(d->name[k]) < sizeof c->name)
-            snprintf(c->name, sizeof c->name, "%s", d->name[k]);
-        else
-            snprintf(c->name, sizeof c->name, "%zu", k + 1);
-    }
-    return TALLY_OK;
-}
-
 static tally_status choose_columns(edge_reader *r)
 {
-    const tally_dialect *d = r->header.name ? &r->header : &r->file->dialect;
+    const tally_dialect *d = dialect_of(r);
     const char *weight = r->in->options->weight;
 
     r->column[SOURCE] = r->column[TARGET] = r->column[WEIGHT] = GRAPH_NO_COLUMN;
@@ -318,7 +322,7 @@ static tally_status choose_columns(edge_reader *r)
             "%s has %zu columns, expected a row for each edge rather than a matrix; if it has such rows, use --data.endpoints 1+2",
             d->file, d->columns);
     describe_columns(r, d);
-    TALLY_TRY(begin_check(r, d));
+    r->rivals = r->has_guess ? 1 : may_have_period(r, d) ? 2 : 0;
     r->list->is_weighted |= r->column[WEIGHT] != GRAPH_NO_COLUMN;
     /* R's write.table has no name for its first column, the row index. */
     r->is_shifted = d->columns + 1 == r->file->record.count && r->header.name &&
@@ -329,6 +333,69 @@ static tally_status choose_columns(edge_reader *r)
         r->column[role] += r->is_shifted;
         if (r->column[role] >= r->width) r->width = r->column[role] + 1;
     }
+    return TALLY_OK;
+}
+
+/* ---- ambiguous endpoints ---- */
+
+static void count_node(const edge_reader *r, int role, size_t k, uint32_t node)
+{
+    const tally_dialect *d = dialect_of(r);
+    endpoint_check *e = r->check;
+
+    k -= r->is_shifted;
+    if (!e->distinct[role] && d->name && *d->name[k] &&
+        strlen(d->name[k]) < sizeof *e->name)
+        snprintf(e->name[role], sizeof *e->name, "%.63s", d->name[k]);
+    else if (!e->distinct[role])
+        snprintf(e->name[role], sizeof *e->name, "%zu", k + 1);
+    e->distinct[role] += !(e->roles_of[node] >> role & 1);
+    e->roles_of[node] |= (uint8_t)(1 << role);
+}
+
+static void count_edge(const edge_reader *r, uint32_t source, uint32_t target)
+{
+    const tally_dialect *d = dialect_of(r);
+    endpoint_check *e = r->check;
+    /* The last of three columns without a header may be a weight, or the tail of a triple. */
+    const bool has_weight = r->in->options->weight || d->name;
+    size_t rivals = 0;
+
+    count_node(r, SOURCE, r->column[SOURCE], source);
+    count_node(r, TARGET, r->column[TARGET], target);
+    for (size_t k = (size_t)r->is_shifted + has_row_index(d);
+         k < d->columns + r->is_shifted; k++) {
+        const bool is_other =
+            !has_role(r, k) || (k == r->column[WEIGHT] && !has_weight);
+        const uint32_t node = is_other ? node_in(r, k) : TALLY_ABSENT;
+
+        if (node != TALLY_ABSENT) count_node(r, WEIGHT, k, node);
+        rivals += node != TALLY_ABSENT;
+    }
+    e->edges++;
+    e->ambiguous += rivals >= r->rivals;
+}
+
+/* A constant is no endpoint.  Nor are a few values, beside two columns that each name most of the nodes. */
+static tally_status check_endpoints(const endpoint_check *e, const graph_input *in,
+                                    const char *path)
+{
+    const size_t nodes = in->graph->nodes;
+    const bool names_most =
+        2 * tally_min(e->distinct[SOURCE], e->distinct[TARGET]) > nodes;
+
+    if (2 * e->ambiguous <= e->edges || e->distinct[WEIGHT] <= 1 ||
+        (names_most && 4 * e->distinct[WEIGHT] <= nodes))
+        return TALLY_OK;
+    const tally_status status = TALLY_FAIL(
+        OPTION,
+        "%s: the endpoints of the edges are ambiguous, since column %s has node IDs too; --data.endpoints %s+%s confirms these two columns, or names others",
+        path, e->name[WEIGHT], TALLY_QUOTED(e->name[SOURCE]),
+        TALLY_QUOTED(e->name[TARGET]));
+
+    if (!graph_schema_says(in, "ambiguous_endpoints", "taken")) return status;
+    tally_note_warn(in->source, "%s", tally_error_sentence());
+    tally_error_clear();
     return TALLY_OK;
 }
 
@@ -412,14 +479,12 @@ static tally_status read_record(edge_reader *r)
     }
     if (r->column[WEIGHT] != GRAPH_NO_COLUMN)
         TALLY_TRY(read_weight(r, r->column[WEIGHT], &weight));
-    if (r->is_checked)
-        graph_endpoints_add(r->check, r->in->graph, c->cell + r->is_shifted,
-                            c->count - r->is_shifted);
+    if (r->rivals) count_edge(r, source, target);
     return tally_edge_list_add(r->list, source, target, weight);
 }
 
 static tally_status read_file(graph_input *in, tally_row_reader *file, const char *path,
-                              tally_edge_list *list, graph_endpoints *check)
+                              tally_edge_list *list, endpoint_check *check)
 {
     __attribute__((cleanup(close_reader))) edge_reader r = {in, file, list, check};
 
@@ -470,8 +535,11 @@ tally_status graph_read_edges(graph_input *in, const char *path)
                                    .skips = in->options->unknown_nodes ==
                                             GRAPH_SKIP_UNKNOWN};
     TALLY_SCOPED_ROW_READER file = {0};
-    __attribute__((cleanup(graph_endpoints_close))) graph_endpoints check = {0};
+    __attribute__((cleanup(close_check)))
+    endpoint_check check = {.roles_of = tally_allocate(in->graph->nodes, 1)};
 
+    if (!check.roles_of)
+        return TALLY_FAIL(MEMORY, "no memory for %zu nodes", in->graph->nodes);
     TALLY_TRY(tally_example_files_find(&files, (const char *[3]){path}));
     for (const tally_file_list *l = files.of; l < files.of + 3; l++)
         for (size_t i = 0; i < l->count; i++)
@@ -479,6 +547,6 @@ tally_status graph_read_edges(graph_input *in, const char *path)
                           ? read_array(in, l->path[i], &list)
                           : read_file(in, &file, l->path[i], &list, &check));
     TALLY_TRY(report_skipped(in, &list.skipped));
-    TALLY_TRY(graph_endpoints_check(&check, in, path));
+    TALLY_TRY(check_endpoints(&check, in, path));
     return tally_adjacency_build(in->graph, &list);
 }

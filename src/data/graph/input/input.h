@@ -11,6 +11,7 @@
  *
  * A stored run may have these, which no new one gets:
  *
+ *     "ambiguous_endpoints": "taken"   they get a warning instead of an error
  *     "embedding": "propagated"        the embedding takes the place of H
  *     "endpoints": "whole_names"       a column such as paper:START_ID is no endpoint by its name
  *     "own_split": "whole"             the data's split counts only with training nodes, without a given
