@@ -89,6 +89,20 @@ TALLY_API tally_status tally_dist_optimizer_recommend(
     tally_dist_optimizer *o, tally_comm *comm, double step_seconds, uint64_t steps,
     const char **flags, const char **reason);
 
+/* Before open, compares the declared tensors between the ranks, for a program that updates them
+ * itself.  Compares nothing if the ranks have declared different tensors.
+ *
+ * tolerance  of the estimated distance between two ranks' tensors, relative to their norm
+ * step       for the error message
+ * notes      lines such as "learning rate 0.1"; the message has the first one that differs
+ *
+ * Returns TALLY_MISMATCH on all ranks if the weights differ.  Collective. */
+TALLY_API tally_status tally_dist_optimizer_compare(tally_dist_optimizer *o,
+                                                    tally_comm *comm,
+                                                    const tally_real *w,
+                                                    double tolerance, uint64_t step,
+                                                    const char *notes);
+
 /* Before open, declares the next tensor.  The vectors of weights and of gradients hold the
  * tensors one after another, without gaps.  Give a matrix its shape, which PowerSGD and Muon
  * need.  Local. */
@@ -123,7 +137,8 @@ TALLY_API tally_status tally_dist_optimizer_open(tally_dist_optimizer *o,
  *      server holds them; out: the weights for the next gradient
  *
  * Returns TALLY_DIVERGED for a gradient that is not finite; a parameter server drops it and
- * warns.  After an error of the trainer only close is left.  Collective, except that with a
+ * warns.  Every 100 steps, returns TALLY_MISMATCH if the ranks should have the same weights
+ * but do not.  After an error of the trainer only close is left.  Collective, except that with a
  * parameter server ranks may take different numbers of steps. */
 TALLY_API tally_status tally_dist_optimizer_step(tally_dist_optimizer *o, double lr,
                                                  const tally_real *g, tally_real *w);
@@ -138,7 +153,7 @@ TALLY_API tally_status tally_dist_optimizer_merge(tally_dist_optimizer *o,
  * step; out, the final weights, identical on all ranks.  No step may follow.
  *
  * Returns TALLY_MISMATCH if the ranks of a synchronous strategy took different numbers of
- * steps.  Collective. */
+ * steps, or if their weights differ by more than rounding.  Collective. */
 TALLY_API tally_status tally_dist_optimizer_finish(tally_dist_optimizer *o,
                                                    tally_real *w);
 

@@ -6,6 +6,7 @@
 #include "base/allocation.h"
 #include "base/declaration.h"
 #include "comm/collective/blocking.h"
+#include "comm/collective/butterfly/merge.h"
 #include "comm/comm.h"
 #include "comm/monitor/survey.h"
 #include "comm/monitor/watch.h"
@@ -17,6 +18,7 @@
 #include "plan/request/settings.h"
 #include "run/auto/auto.h"
 #include "run/config/config.h"
+#include "run/health/replicas.h"
 #include "run/internals.h"
 #include "train/common/observer.h"
 #include "train/trainer.h"
@@ -126,6 +128,18 @@ tally_status tally_dist_optimizer_recommend(tally_dist_optimizer *o, tally_comm 
     return auto_recommend(&o->run, comm, step_seconds, steps, &o->recommendation);
 }
 
+tally_status tally_dist_optimizer_compare(tally_dist_optimizer *o, tally_comm *comm,
+                                          const tally_real *w, double tolerance,
+                                          uint64_t step, const char *notes)
+{
+    const replica r = {comm, &o->objective.layout, w, step, tolerance};
+    const uint64_t tensors = tally_layout_hash(r.layout);
+    uint64_t least[2] = {tensors, ~tensors};
+
+    TALLY_TRY(tally_merge_min_pair(comm, least));
+    return least[0] == ~least[1] ? replicas_check_program(&r, notes) : TALLY_OK;
+}
+
 tally_status tally_dist_optimizer_add(tally_dist_optimizer *o, const char *name,
                                       tally_tensor_kind kind, size_t dimensions,
                                       const size_t *shape)
@@ -183,7 +197,7 @@ static tally_status check_same_tensors(tally_dist_optimizer *o)
 }
 
 /* On a slow link, comparing hashes first saves the time of sending a model that all ranks have. */
-static tally_status share_weights(const tally_dist_optimizer *o, tally_real *w)
+tally_status dist_share_weights(const tally_dist_optimizer *o, tally_real *w)
 {
     const uint64_t mine = XXH3_64bits(w, dist_vector_bytes(o));
     TALLY_SCOPED uint64_t *all = NULL;
@@ -205,7 +219,7 @@ tally_status tally_dist_optimizer_open(tally_dist_optimizer *o, tally_comm *comm
     o->initial = w;
     TALLY_TRY(tally_agree(comm, choose_driver(o, &driver)));
     TALLY_TRY(check_same_tensors(o));
-    TALLY_TRY(share_weights(o, w));
+    TALLY_TRY(dist_share_weights(o, w));
     TALLY_TRY(tally_agree(comm, tally_gather_open(&o->arrivals, comm, TALLY_CONTROL,
                                                   ARRIVALS_NUMBER, sizeof(uint64_t))));
     o->arrivals.task.what = TALLY_FAREWELL;

@@ -6,11 +6,13 @@
 
 #include "api/dist_optimizer/dist_optimizer.h"
 #include "comm/monitor/watch.h"
+#include "run/health/replicas.h"
 #include "train/other/local/mix.h"
 #include "train/synchronous/report.h"
 
 #include <inttypes.h>
 #include <math.h>
+#include <stdio.h>
 #include <string.h>
 
 static tally_status gradient(tally_objective *f, const tally_real *w, tally_samples s,
@@ -57,13 +59,28 @@ static tally_status open(tally_dist_optimizer *o)
     return TALLY_OK;
 }
 
+/* Differences of rounding, from the program's own changes of w, are removed. */
+static tally_status check_weights(tally_dist_optimizer *o, tally_real *w)
+{
+    const replica r = {o->comm, &o->objective.layout, w, o->run.step, 1e-4};
+    char rates[64];
+
+    snprintf(rates, sizeof rates, "learning rates that sum to %g", o->lr_sum);
+    TALLY_TRY(replicas_check_program(&r, rates));
+    return dist_share_weights(o, w);
+}
+
 static tally_status step(tally_dist_optimizer *o, tally_real *w)
 {
     memcpy(o->run.w, w, dist_vector_bytes(o));
     o->run.schedule.rate = o->lr;
     TALLY_TRY(coroutine_resume(&o->trainer));
     memcpy(w, o->run.w, dist_vector_bytes(o));
-    return TALLY_OK;
+    o->lr_sum += o->lr;
+    const bool is_due = o->run.step % o->run.options->replica_every == 0 &&
+                        !tally_mix_differs(&o->run.mix, o->run.step);
+
+    return is_due || o->finishing ? check_weights(o, w) : TALLY_OK;
 }
 
 static tally_status check_step_counts(tally_dist_optimizer *o)
@@ -90,7 +107,7 @@ static tally_status finish(tally_dist_optimizer *o, tally_real *w)
     bool differs = tally_mix_differs(&run->mix, run->step);
 
     TALLY_TRY(check_step_counts(o));
-    if (!o->trainer.started && (run->step == 0 || !differs)) return TALLY_OK;
+    if (!o->trainer.started && (run->step == 0 || !differs)) return check_weights(o, w);
     run->steps = run->step + differs;
     if (differs) run->mix.terms.steps = run->steps;
     return step(o, w);

@@ -4,26 +4,31 @@
  *     right: the weights that most ranks hold; of two such groups the one with the
  *     lowest rank
  *
- * Only when hashes differ: the right ones of every tensor are broadcast, and each rank
+ * Only when hashes differ: the right digests of every tensor are broadcast, and each rank
  * says in which tensor it leaves them first.  A rank whose memory failed, a library
  * that answers otherwise on another processor, or a fault of ours shows so at most
- * `replica-every` steps later; until then its gradients are merely of other weights. */
+ * `replica-every` steps later; until then its gradients are merely of other weights.
+ *
+ * A program's own arithmetic may round differently on each rank.  The difference of two random
+ * projections estimates the distance of two tensors, so no weights are sent to tolerate that. */
 
 #include "run/health/replicas.h"
 
 #include "base/allocation.h"
 #include "base/status.h"
+#include "comm/collective/butterfly/merge.h"
 #include "comm/job_ranks.h"
 #include "run/setup/stages.h"
 
+#include <math.h>
 #include <stdio.h>
 #include <string.h>
 #include <xxhash.h>
 
-static tally_comm *replicas_of(const tally_run *run)
-{
-    return run_replicas_of(run, run->crew);
-}
+typedef struct digest {
+    uint64_t hash;
+    double projection, squares; /* of the finite values */
+} digest;
 
 /* The lowest of the ranks that hold what most hold. */
 static int find_right(const uint64_t *hash, int size)
@@ -44,32 +49,51 @@ static int find_right(const uint64_t *hash, int size)
     return right;
 }
 
-static uint64_t hash_tensor(const tally_run *run, size_t t)
+static digest digest_of(const replica *r, size_t t)
 {
-    tally_span s = run->f->layout.tensors[t].span;
+    const tally_span s = r->layout->tensors[t].span;
+    const tally_real *w = r->w + s.first;
+    digest d = {.hash = XXH3_64bits(w, s.count * sizeof *w)};
 
-    return XXH3_64bits(run->w + s.first, s.count * sizeof *run->w);
+    for (size_t i = 0; r->tolerance > 0 && i < s.count; i++) {
+        const double x = isfinite(w[i]) ? (double)w[i] : 0;
+
+        d.projection += x * ((double)(XXH3_64bits(&i, sizeof i) >> 11) * 0x1p-52 - 1);
+        d.squares += x * x;
+    }
+    return d;
 }
 
-/* The first tensor in which any rank differs from rank `right`. */
-static tally_status find_tensor(tally_run *run, int right, size_t *first)
+/* A tensor near zero keeps the rounding errors of its earlier values. */
+static bool is_close(digest a, digest b, double tolerance)
 {
-    tally_comm *c = replicas_of(run);
-    size_t count = run->f->layout.count, mine = 0;
+    return a.hash == b.hash ||
+           fabs(a.projection - b.projection) < tolerance * (sqrt(a.squares) + 1e-3);
+}
+
+/* *first <- the first tensor in which any rank differs from rank `right`.  Ranks within the
+ * tolerance get its hash. */
+static tally_status find_tensor(const replica *r, uint64_t *hash, int right,
+                                size_t *first)
+{
+    tally_comm *c = r->comm;
+    size_t count = r->layout->count, mine = 0;
     TALLY_SCOPED_ARENA arena = {0};
-    uint64_t *hash = tally_arena_allocate(&arena, count, sizeof *hash);
+    digest *theirs = tally_arena_allocate(&arena, count, sizeof *theirs);
     size_t *all = tally_arena_allocate(&arena, (size_t)c->size, sizeof *all);
 
     TALLY_TRY(tally_agree(c, tally_arena_check(&arena, "%zu hashes", count)));
-    for (size_t t = 0; t < count; t++)
-        hash[t] = hash_tensor(run, t);
-    TALLY_TRY(tally_broadcast(c, right, hash, count * sizeof *hash));
-    while (mine < count && hash[mine] == hash_tensor(run, mine))
+    for (size_t t = 0; c->rank == right && t < count; t++)
+        theirs[t] = digest_of(r, t);
+    TALLY_TRY(tally_broadcast(c, right, theirs, count * sizeof *theirs));
+    while (mine < count && is_close(theirs[mine], digest_of(r, mine), r->tolerance))
         mine++;
     TALLY_TRY(tally_gather_all(c, &mine, sizeof mine, all));
     *first = count;
-    for (int r = 0; r < c->size; r++)
-        if (all[r] < *first) *first = all[r];
+    for (int k = 0; k < c->size; k++) {
+        if (all[k] < *first) *first = all[k];
+        if (all[k] == count) hash[k] = hash[right];
+    }
     return TALLY_OK;
 }
 
@@ -97,61 +121,104 @@ static void list_ranks(const tally_comm *crew, const uint64_t *hash, int size,
     }
 }
 
-static tally_status take_over(tally_run *run, int right)
+static tally_status take_over(tally_run *run, tally_comm *c, int right)
 {
     tally_state *parts[] = {&run->rule.state, &run->exchange.state, &run->trainer_state,
                             &run->exchange.aggregator.state};
 
-    TALLY_TRY(tally_broadcast(replicas_of(run), right, run->w,
-                              run->f->layout.length * sizeof *run->w));
+    TALLY_TRY(
+        tally_broadcast(c, right, run->w, run->f->layout.length * sizeof *run->w));
     for (size_t k = 0; k < sizeof parts / sizeof *parts; k++)
         for (size_t i = 0; i < parts[k]->count; i++)
             if (parts[k]->slots[i].sharing == TALLY_SHARED)
-                TALLY_TRY(tally_broadcast(replicas_of(run), right, parts[k]->at[i],
-                                          parts[k]->bytes[i]));
+                TALLY_TRY(
+                    tally_broadcast(c, right, parts[k]->at[i], parts[k]->bytes[i]));
     return TALLY_OK;
 }
 
-/* Every rank compares the same hashes, so all know of it. */
-static tally_status settle(tally_run *run, const uint64_t *hash, bool repair)
+/* *right <- the rank that has the weights of most; it is set only with TALLY_MISMATCH.  Every rank
+ * compares the same hashes, so all know of it.  The ranks are named as in `crew`. */
+static tally_status compare(const replica *r, const tally_comm *crew, int *right)
 {
-    int right = replicas_of(run)->rank ? 0 : find_right(hash, replicas_of(run)->size);
-    int base = run->crew->rank - replicas_of(run)->rank; /* of a pipeline stage */
-    char ranks[256], sentence[512];
+    tally_comm *c = r->comm;
+    const int base = crew->rank - c->rank; /* of a pipeline stage */
+    const uint64_t mine = XXH3_64bits(r->w, r->layout->length * sizeof *r->w);
+    TALLY_SCOPED uint64_t *hash = tally_allocate((size_t)c->size, sizeof *hash);
+    char ranks[256];
     size_t first = 0;
 
-    TALLY_TRY(tally_broadcast(replicas_of(run), 0, &right, sizeof right));
-    TALLY_TRY(find_tensor(run, right, &first));
-    list_ranks(run->crew, hash, replicas_of(run)->size, right, base, ranks);
-    const char *tensor = first < run->f->layout.count
-                             ? run->f->layout.tensors[first].name
-                             : "an unknown tensor";
-    snprintf(
-        sentence, sizeof sentence,
-        "after step %llu %s hold%s different weights than rank %d, first in %s%s",
-        (unsigned long long)run->step, ranks,
-        strchr(ranks, ' ') - ranks == 4 ? "s" : "",
-        tally_job_rank(run->crew, base + right), tensor,
-        repair
-            ? "; they are replaced by the weights and shared state of that rank"
-            : "; --resync broadcast would continue with the weights of the majority");
-    if (!repair)
-        return tally_error_adopt(TALLY_FAIL(MISMATCH, "%s", sentence), sentence);
-    if (replicas_of(run)->rank == 0 && run->observer.warned)
-        run->observer.warned(run->observer.context, sentence);
-    return take_over(run, right);
+    /* An agreement on this would double the hops, in the middle of training. */
+    if (!hash) return TALLY_FAIL(MEMORY, "no memory for %d hashes", c->size);
+    TALLY_TRY(tally_gather_all(c, &mine, sizeof mine, hash));
+    if (!memcmp(hash, hash + 1, (size_t)(c->size - 1) * sizeof *hash)) return TALLY_OK;
+    int most = c->rank ? 0 : find_right(hash, c->size);
+
+    TALLY_TRY(tally_broadcast(c, 0, &most, sizeof most));
+    TALLY_TRY(find_tensor(r, hash, most, &first));
+    if (first == r->layout->count) return TALLY_OK;
+    list_ranks(crew, hash, c->size, most, base, ranks);
+    *right = most;
+    return TALLY_FAIL(
+        MISMATCH,
+        "after step %llu %s hold%s different weights than rank %d, first in %s",
+        (unsigned long long)r->step, ranks, ranks[4] == ' ' ? "s" : "",
+        tally_job_rank(crew, base + most), r->layout->tensors[first].name);
+}
+
+static tally_status fail_with(const char *advice)
+{
+    char sentence[TALLY_SENTENCE_MOST];
+
+    snprintf(sentence, sizeof sentence, "%.400s; %.400s", tally_error_sentence(),
+             advice);
+    return tally_error_adopt(TALLY_FAIL(MISMATCH, "%s", sentence), sentence);
 }
 
 tally_status tally_replicas_check(tally_run *run, bool repair)
 {
-    uint64_t mine = XXH3_64bits(run->w, run->f->layout.length * sizeof *run->w);
-    const size_t size = (size_t)replicas_of(run)->size;
-    TALLY_SCOPED uint64_t *all = tally_allocate(size, sizeof *all);
+    const replica r = {.comm = run_replicas_of(run, run->crew),
+                       .layout = &run->f->layout,
+                       .w = run->w,
+                       .step = run->step};
+    int right = -1;
+    tally_status status = compare(&r, run->crew, &right);
 
-    /* An agreement on this would double the hops, in the middle of training. */
-    if (!all) return TALLY_FAIL(MEMORY, "no memory for the hashes of %zu ranks", size);
-    TALLY_TRY(tally_gather_all(replicas_of(run), &mine, sizeof mine, all));
-    for (int r = 1; r < replicas_of(run)->size; r++)
-        if (all[r] != all[0]) return settle(run, all, repair);
-    return TALLY_OK;
+    if (right < 0) return status;
+    status = fail_with(
+        repair ? "they are replaced by the weights and shared state of that rank"
+               : "--resync broadcast would continue with the weights of the majority");
+    if (!repair) return status;
+    if (r.comm->rank == 0 && run->observer.warned)
+        run->observer.warned(run->observer.context, tally_error_sentence());
+    tally_error_clear();
+    return take_over(run, r.comm, right);
+}
+
+tally_status replicas_check_program(const replica *r, const char *notes)
+{
+    char lines[4096] = {0}, cause[256] = "";
+    int right = -1;
+    const tally_status status = compare(r, r->comm, &right);
+
+    if (right < 0) return status;
+    snprintf(lines, sizeof lines, "%s", notes);
+    TALLY_TRY(tally_broadcast(r->comm, right, lines, sizeof lines));
+    size_t line = 0, i = 0;
+
+    for (; lines[i] && lines[i] == notes[i]; i++)
+        if (lines[i] == '\n') line = i + 1;
+    const bool differs = i + 1 < sizeof lines && lines[i] != notes[i];
+    uint64_t teller = differs ? (uint64_t)r->comm->rank + 1 : 0;
+
+    snprintf(cause, sizeof cause, "rank %d has %.*s, but rank %d has %.*s",
+             r->comm->rank, (int)strcspn(notes + line, "\n"), notes + line, right,
+             (int)strcspn(lines + line, "\n"), lines + line);
+    TALLY_TRY(tally_merge_max(r->comm, &teller));
+    if (teller)
+        TALLY_TRY(tally_broadcast(r->comm, (int)teller - 1, cause, sizeof cause));
+    return fail_with(
+        teller ? cause
+               : "only some ranks have loaded or changed weights or optimizer "
+                 "state, skipped a step, clipped by a value of their own, or "
+                 "had another learning rate");
 }

@@ -13,4 +13,16 @@
  * Collective over the holders. */
 tally_status tally_replicas_check(tally_run *run, bool repair);
 
+typedef struct replica {
+    tally_comm *comm;
+    const tally_layout *layout;
+    const tally_real *w;
+    uint64_t step;
+    double tolerance; /* of a tensor's distance, relative to its norm */
+} replica;
+
+/* The same for a program's weights.  The sentence also names the first line of `notes` that
+ * differs between the ranks, or else the usual causes.  Collective. */
+tally_status replicas_check_program(const replica *r, const char *notes);
+
 #endif

@@ -239,6 +239,91 @@ Test(dist_optimizer, resumes_with_its_stored_options)
                                (void *)resumed[i]));
 }
 
+/* ---- one model ---- */
+
+static tally_status drift_apart(tally_comm *c, void *how)
+{
+    tally_real w[LENGTH], first[LENGTH], g[LENGTH] = {1};
+    tally_dist_optimizer *o;
+
+    expect_ok(open_optimizer(&o, c, how, w));
+    expect_ok(take_steps(o, c->rank, 99, w));
+    expect_fail(
+        tally_dist_optimizer_step(o, c->rank ? lr : 1, g, w), MISMATCH,
+        "after step 100 rank 0 holds different weights than rank 1, first in w; "
+        "rank 0 has learning rates that sum to 13.375, but rank 1");
+    tally_dist_optimizer_close(o);
+    for (int steps = 0; steps <= 3; steps += 3) {
+        expect_ok(open_optimizer(&o, c, how, w));
+        expect_ok(take_steps(o, c->rank, steps, w));
+        w[7] += (tally_real)(c->rank == 2);
+        expect_fail(tally_dist_optimizer_finish(o, w), MISMATCH,
+                    "loaded or changed weights");
+        tally_dist_optimizer_close(o);
+    }
+    expect_ok(open_optimizer(&o, c, how, w));
+    expect_ok(take_steps(o, c->rank, 3, w));
+    for (size_t i = 0; i < LENGTH; i++)
+        w[i] *= (tally_real)(1 + 2e-7 * c->rank);
+    expect_ok(tally_dist_optimizer_finish(o, w));
+    memcpy(first, w, sizeof w);
+    expect_ok(tally_broadcast(c, 0, first, sizeof first));
+    cr_assert(le(dbl, distance(w, first), 0));
+    tally_dist_optimizer_close(o);
+    return TALLY_OK;
+}
+
+Test(dist_optimizer, different_weights_are_an_error_unless_they_are_rounding)
+{
+    expect_ok(tally_launch("sim:ranks=3", drift_apart, (options){NULL}));
+    expect_ok(tally_launch("sim:ranks=3", drift_apart, (void *)synchronous[0]));
+}
+
+static tally_status step_at_own_rates(tally_comm *c, void *how)
+{
+    tally_real w[LENGTH], g[LENGTH] = {1};
+    tally_dist_optimizer *o;
+
+    expect_ok(open_optimizer(&o, c, how, w));
+    for (int step = 0; step < 101; step++)
+        expect_ok(tally_dist_optimizer_step(o, lr * c->rank, g, w));
+    expect_ok(tally_dist_optimizer_finish(o, w));
+    tally_dist_optimizer_close(o);
+    return TALLY_OK;
+}
+
+Test(dist_optimizer, local_steps_and_gossip_may_have_different_rates)
+{
+    for (size_t i = 1; i < sizeof synchronous / sizeof *synchronous; i++)
+        expect_ok(
+            tally_launch("sim:ranks=3", step_at_own_rates, (void *)synchronous[i]));
+}
+
+static tally_status compare_own_weights(tally_comm *c, void *context)
+{
+    const tally_real w[] = {(tally_real)NAN, 1, (tally_real)(1 + 1e-3 * c->rank), 1};
+    tally_dist_optimizer *o;
+
+    (void)context;
+    expect_ok(tally_dist_optimizer_new(&o));
+    expect_ok(tally_dist_optimizer_add(o, "a", TALLY_BIAS, 1, (size_t[]){1}));
+    expect_ok(tally_dist_optimizer_add(o, "b", TALLY_BIAS, 1, (size_t[]){2}));
+    expect_ok(tally_dist_optimizer_compare(o, c, w, 1e-2, 5, ""));
+    expect_fail(tally_dist_optimizer_compare(
+                    o, c, w, 1e-5, 5, c->rank ? "x 1\ny 25\nz 1" : "x 1\ny 2\nz 2"),
+                MISMATCH, "first in b; rank 1 has y 25, but rank 0 has y 2");
+    if (c->rank)
+        expect_ok(tally_dist_optimizer_add(o, "c", TALLY_BIAS, 1, (size_t[]){1}));
+    expect_ok(tally_dist_optimizer_compare(o, c, w, 0, 5, ""));
+    tally_dist_optimizer_close(o);
+    return TALLY_OK;
+}
+
+Test(dist_optimizer, compares_the_weights_of_a_program)
+{
+    expect_ok(tally_launch("sim:ranks=2", compare_own_weights, NULL));
+}
+
 /* ---- the parameter server ---- */
 
 static tally_status push_uneven_counts(tally_comm *c, void *context)
