@@ -44,5 +44,6 @@ fails killed 137 "signal 9"
 fails exits 8 "do all ranks take as many steps?"
 fails barrier 8 "not the same on all ranks"
 ! grep -q "passed the barrier" "$work/out" || fail "a rank that exited let the other through a barrier"
+fails rates 8 "rank 1 has learning rates that sum to 2, but rank 0"
 fails steps 8 "do all ranks take as many steps?"
 finish

@@ -1,4 +1,4 @@
-"""fails.py raises|killed|steps|exits|barrier — what becomes of the others when one rank does that."""
+"""fails.py raises|killed|steps|exits|barrier|rates — what becomes of the others when one rank does that."""
 
 import os
 import signal
@@ -9,6 +9,9 @@ import numpy as np
 import tally
 
 how, last = sys.argv[1], tally.rank() == tally.size() - 1
+if how == "rates":
+    tally.DistOptimizer({"w": np.ones(3)}).step({"w": np.ones(3)}, lr=1 + last)
+    sys.exit()
 exchange = tally.Exchange({"w": (1000,)}, patience=.5)
 for step in range(10):
     if how == "barrier" and step == 5:

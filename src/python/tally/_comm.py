@@ -287,6 +287,7 @@ def _close_all() -> None:
             comm.close()
         except TallyError as error:
             if error.status != TallyError.UNSUPPORTED:  # MPI has ended without that attribute
+                _end_all_ranks(TallyError, error.with_traceback(None), None)  # an exception here would not change the exit code
                 raise
 
 
