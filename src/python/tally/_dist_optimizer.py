@@ -24,7 +24,7 @@ def _declare(handle: ctypes.c_void_p, options: Mapping[str, object], shapes: Map
 
 
 @contextlib.contextmanager
-def _unopened(options: Mapping[str, object], shapes: Mapping[str, Sequence[int]]) -> Iterator[ctypes.c_void_p]:
+def unopened(options: Mapping[str, object], shapes: Mapping[str, Sequence[int]]) -> Iterator[ctypes.c_void_p]:
     handle = ctypes.c_void_p()
     LIBRARY.tally_dist_optimizer_new(ctypes.byref(handle))
     try:
@@ -37,7 +37,7 @@ def _unopened(options: Mapping[str, object], shapes: Mapping[str, Sequence[int]]
 def describe(options: Mapping[str, object], steps: int = 0) -> Any:
     """Returns the method of these options, as ``tally_dist_optimizer_describe`` does.  Local."""
     text = ctypes.c_char_p()
-    with _unopened(options, {}) as handle:
+    with unopened(options, {}) as handle:
         LIBRARY.tally_dist_optimizer_describe(handle, steps, ctypes.byref(text))
     try:
         return json.loads(text.value or b"")
@@ -49,7 +49,7 @@ def recommend(shapes: Mapping[str, Sequence[int]], comm: _comm.Comm, step_second
               steps: int) -> tuple[str, str]:
     """Returns the flags that ``--strategy auto`` chooses, and its reason.  Collective."""
     flags, reason = ctypes.c_char_p(), ctypes.c_char_p()
-    with _unopened({}, shapes) as handle:
+    with unopened({}, shapes) as handle:
         LIBRARY.tally_dist_optimizer_recommend(handle, comm.handle, step_seconds, steps, ctypes.byref(flags),
                                                ctypes.byref(reason))
         return (flags.value or b"").decode(), (reason.value or b"").decode()

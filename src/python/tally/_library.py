@@ -115,6 +115,7 @@ _FALLIBLE: dict[str, tuple[type, ...]] = {
     "tally_dist_optimizer_set": (_POINTER, _TEXT, _TEXT),
     "tally_dist_optimizer_describe": (_POINTER, ctypes.c_uint64, _POINTER),
     "tally_dist_optimizer_recommend": (_POINTER, _POINTER, ctypes.c_double, ctypes.c_uint64, _POINTER, _POINTER),
+    "tally_dist_optimizer_compare": (_POINTER, _POINTER, _POINTER, ctypes.c_double, ctypes.c_uint64, _TEXT),
     "tally_dist_optimizer_add": (_POINTER, _TEXT, _INT, _SIZE, ctypes.POINTER(_SIZE)),
     "tally_dist_optimizer_open": (_POINTER, _POINTER, _POINTER),
     "tally_dist_optimizer_step": (_POINTER, ctypes.c_double, _POINTER, _POINTER),

@@ -13,6 +13,7 @@ from tally._library import TallyError
 from tally.torch._wrappers._broadcast import broadcast_parameters
 from tally.torch._wrappers._collectives import comm_of
 from tally.torch._wrappers._reducer import Ranks, Reducer
+from tally.torch._wrappers._replica_check import check_of
 from tally.torch._wrappers._shard import leaves
 from tally.torch._wrappers._tracker import Tracker, after_backward
 
@@ -108,6 +109,7 @@ class DistributedDataParallel(torch.nn.Module):
     def close(self) -> None:
         """Completes the run folder and removes the hooks, as the program's end does.  Collective."""
         self._reducer.close()
+        check_of(self._reducer).close()
 
     def accumulated(self, tracker: Tracker) -> None:
         """Arranges for the reduction at the end of the backward pass that has reached ``tracker``.
@@ -127,9 +129,13 @@ class DistributedDataParallel(torch.nn.Module):
 
     def _reduce(self) -> None:
         accumulated, self._queued, self._accumulated = self._accumulated, False, False
+        check = check_of(self._reducer, self.module)
+        if accumulated or not self.require_backward_grad_sync:  # a step's first pass counts: SAM perturbs the weights of the second
+            check.record(self.module.named_parameters())
         if not accumulated:  # as in torch.autograd.grad()
             return
         self._reducer.reduce(keep_local=True)
+        check.count()
         if self.broadcast_buffers:
             self._broadcast_buffers()
 

@@ -121,11 +121,12 @@ class FlatParameters(FlatWeights):
         self.reset_trackers()
         self.write(skip)
 
-    def close(self) -> None:
-        """Gives the parameters the final weights of all ranks.  Collective."""
+    def close(self, writes: bool = True) -> None:
+        """Ends the strategy.  With ``writes``, the parameters get the final weights of all ranks.  Collective."""
         if self.closed:
             return
-        self.start()
+        if writes or not self.trainer:
+            self.start()
         assert self.trainer
         self._closed = True
         try:
@@ -133,5 +134,5 @@ class FlatParameters(FlatWeights):
             self._state = self.trainer.state()
         finally:
             self.trainer.free()
-        self.write()
+        self.write(skip=() if writes else set(self.trackers))
         self.trackers, self.gradients = [], {}

@@ -17,6 +17,7 @@ from tally.torch._wrappers._collectives import ReduceOp
 from tally.torch._wrappers._horovod import refuses_other_arguments
 from tally.torch._wrappers._local import wrap_local
 from tally.torch._wrappers._reducer import Ranks, Reducer
+from tally.torch._wrappers._replica_check import check_of
 from tally.torch._wrappers._tracker import Tracker
 from tally.torch._wrappers._wrapping import Wrapper, check_unwrapped, extend, extended_class, name_parameters
 
@@ -138,10 +139,12 @@ class _Distributed(Wrapper):
                 self._reducer.discard()
                 self._reduced = None
                 return None
-        if closure is not None:
-            return super().step(self._reducing(closure), *arguments, **options)
-        self._reduce()
-        return super().step(*([None, *arguments] if arguments else []), **options)
+        if closure is None:
+            self._reduce()
+        loss = super().step(*([closure and self._reducing(closure), *arguments] if closure or arguments else []), **options)
+        check_of(self._reducer).record(zip(self._names.values(), self._names), self.param_groups)
+        check_of(self._reducer).count()
+        return loss
 
     def zero_grad(self, set_to_none: bool = True) -> None:
         """Clears the gradients."""
@@ -186,6 +189,7 @@ class _Distributed(Wrapper):
     def close(self) -> None:
         """Completes the run folder and removes the hooks, as the program's end does.  Collective."""
         self._reducer.close()
+        check_of(self._reducer).close()
 
     def __reduce_ex__(self, _: Any) -> tuple[Any, ...]:
         ours = {name: getattr(self, name) for name in ("_reducer", "_names", "_passes")}
@@ -264,6 +268,7 @@ def DistributedOptimizer(optimizer: torch.optim.Optimizer, model: Any = None, co
         broadcast_parameters(list(names), comm=reducer.comm)
     reducer.track((name, parameter) for parameter, name in names.items())
     reducer.open(overlap=bool(overlap), verify=True)
+    check_of(reducer, model)
     extend(optimizer, _Distributed)
     assert isinstance(optimizer, _Distributed)
     optimizer._reducer, optimizer._names, optimizer._passes = reducer, names, passes

@@ -126,4 +126,4 @@ class Signum(Wrapper):
     def close(self) -> None:
         """Releases the optimizer's memory and threads, as the program's end does.  Collective."""
         for group in filter(None, reversed(self._groups)):
-            group.close()
+            group.close(writes=False)

@@ -1,0 +1,120 @@
+"""cases_replicas.py — ranks that should hold one model do, or get an error; correct programs get none."""
+
+import copy
+
+import torch
+from torch import nn
+
+import tally.torch as tally
+from cases import MINE, RANK, SIZE, loss_of, net, raises, sgd
+from tally._comm import default
+
+KINDS = "optimizer", "ddp", "signum"
+IS_LAST = RANK == SIZE - 1
+
+
+def wrap(kind, model, comm=None):
+    """Returns the module to call, the optimizer and what to close."""
+    if kind == "ddp":
+        module = tally.DistributedDataParallel(model, comm)
+        return module, sgd(model), module
+    optimizer = (tally.Signum(model.parameters(), .01, comm=comm) if kind == "signum"
+                 else tally.DistributedOptimizer(sgd(model), model, comm))
+    return model, optimizer, optimizer
+
+
+def train(model, optimizer, steps):
+    for _ in range(steps):
+        optimizer.zero_grad()
+        loss_of(model, MINE).backward()
+        optimizer.step()
+
+
+def test_the_end_of_a_short_job_names_the_hyperparameter():
+    for kind, key, cause in (("optimizer", "lr", f"rank {SIZE - 1} has learning rate 0.125 in parameter group 0, but rank 0"),
+                             ("optimizer", "momentum", "momentum 0.125"), ("ddp", "lr", "another learning rate"),
+                             ("signum", "lr", "learning rates that sum to 0.375")):
+        model, optimizer, wrapper = wrap(kind, net())
+        if IS_LAST:
+            optimizer.param_groups[0][key] = .125
+        train(model, optimizer, 3)
+        with raises(cause):
+            wrapper.close()
+
+
+def test_closing_the_communicator_compares_too():
+    for kind in KINDS:
+        plain, comm = net(), default().split(0)
+        model, optimizer, _ = wrap(kind, plain, comm)
+        train(model, optimizer, 1)
+        if IS_LAST:
+            plain.load_state_dict(net(1).state_dict())
+        train(model, optimizer, 1)
+        with raises("loaded or changed weights"):
+            comm.close()
+        comm.close()
+
+
+def test_step_100_finds_one_changed_value():
+    model = nn.Sequential(nn.Linear(6, 200), nn.Linear(200, 3))
+    _, optimizer, _ = wrap("optimizer", model)
+    optimizer.param_groups[0]["lr"] = .001
+    train(model, optimizer, 99)
+    model[0].weight.data[0, 1] += IS_LAST
+    with raises(f"after step 100 rank {SIZE - 1} holds different weights than rank 0, first in 0.weight"):
+        train(model, optimizer, 1)
+    optimizer.close()
+
+
+def test_a_skipped_step_and_local_clipping():
+    for skips in True, False:
+        model, optimizer, _ = wrap("ddp", net())
+        for step in range(3):
+            optimizer.zero_grad()
+            loss = loss_of(model, MINE)
+            loss.backward()
+            if not skips:
+                nn.utils.clip_grad_norm_(model.parameters(), .01 * loss.item())
+            if not (skips and IS_LAST and step == 1):
+                optimizer.step()
+        with raises("skipped a step, clipped by a value of their own"):
+            model.close()
+
+
+def test_one_rank_may_round_differently_and_load_a_model_at_the_end():
+    for kind in KINDS:
+        plain = nn.Sequential(net(), nn.BatchNorm1d(3))
+        model, optimizer, wrapper = wrap(kind, plain)
+        for _ in range(5):
+            train(model, optimizer, 1)
+            for parameter in plain.parameters() if IS_LAST else ():
+                parameter.data = parameter.data * (1 + 2e-7)
+        if RANK == 0:
+            plain[0].load_state_dict(net(1).state_dict())
+        before = copy.deepcopy(plain.state_dict())
+        wrapper.close()
+        assert all(torch.equal(value, before[name]) for name, value in plain.state_dict().items())
+
+
+def test_perturbed_weights_and_renormalized_rows_may_differ():
+    model, optimizer, _ = wrap("ddp", net())
+    for _ in range(2):  # sharpness-aware minimization with each rank's own gradient
+        optimizer.zero_grad()
+        with model.no_sync():
+            loss_of(model, MINE).backward()
+        before = copy.deepcopy(model.state_dict())
+        for parameter in model.parameters():
+            parameter.data += parameter.grad
+        optimizer.zero_grad()
+        loss = loss_of(model, MINE)
+        loss.backward(retain_graph=True)
+        if RANK == 0:
+            torch.autograd.grad(loss, model.module[0].weight)
+        model.load_state_dict(before)
+        optimizer.step()
+    model.close()
+    for kind in "optimizer", "ddp":
+        model, optimizer, wrapper = wrap(kind, nn.Embedding(SIZE, 4, max_norm=.1))
+        model(torch.tensor([RANK])).sum().backward()
+        optimizer.step()
+        wrapper.close()
