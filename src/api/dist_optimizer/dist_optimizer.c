@@ -3,7 +3,6 @@
 #include "api/dist_optimizer/dist_optimizer.h"
 
 #include "api/sync.h"
-#include "base/allocation.h"
 #include "base/declaration.h"
 #include "comm/collective/blocking.h"
 #include "comm/collective/butterfly/merge.h"
@@ -28,7 +27,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <xxhash.h>
 
 /* The lengths of the runs, which end earlier.  A server has one bit for each update. */
 static const uint64_t most_steps = UINT64_C(1) << 50, most_updates = UINT64_C(1) << 30;
@@ -196,19 +194,6 @@ static tally_status check_same_tensors(tally_dist_optimizer *o)
                                                            "those of rank 0"));
 }
 
-/* On a slow link, comparing hashes first saves the time of sending a model that all ranks have. */
-tally_status dist_share_weights(const tally_dist_optimizer *o, tally_real *w)
-{
-    const uint64_t mine = XXH3_64bits(w, dist_vector_bytes(o));
-    TALLY_SCOPED uint64_t *all = NULL;
-
-    TALLY_TRY(tally_gather_new(o->comm, &mine, sizeof mine, &all));
-    for (int rank = 0; rank < o->comm->size; rank++)
-        if (all[rank] != mine)
-            return tally_broadcast(o->comm, 0, w, dist_vector_bytes(o));
-    return TALLY_OK;
-}
-
 tally_status tally_dist_optimizer_open(tally_dist_optimizer *o, tally_comm *comm,
                                        tally_real *w)
 {
@@ -219,7 +204,9 @@ tally_status tally_dist_optimizer_open(tally_dist_optimizer *o, tally_comm *comm
     o->initial = w;
     TALLY_TRY(tally_agree(comm, choose_driver(o, &driver)));
     TALLY_TRY(check_same_tensors(o));
-    TALLY_TRY(dist_share_weights(o, w));
+    /* On a slow link, comparing hashes first saves the time of sending a model that all ranks have. */
+    TALLY_TRY(replicas_check_program(
+        &(replica){comm, &o->objective.layout, w, 0, (double)INFINITY, w}, ""));
     TALLY_TRY(tally_agree(comm, tally_gather_open(&o->arrivals, comm, TALLY_CONTROL,
                                                   ARRIVALS_NUMBER, sizeof(uint64_t))));
     o->arrivals.task.what = TALLY_FAREWELL;

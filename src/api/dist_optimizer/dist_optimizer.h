@@ -64,9 +64,6 @@ struct tally_dist_optimizer {
 /* Gives o->run its options, for the ranks of o->comm if that is set.  Local. */
 tally_status dist_resolve_options(tally_dist_optimizer *o);
 
-/* w <- that of rank 0.  Collective. */
-tally_status dist_share_weights(const tally_dist_optimizer *o, tally_real *w);
-
 /* Logs the time and the bytes so far, if this step is due.  Local. */
 tally_status dist_log_step(const tally_run *run);
 

@@ -62,12 +62,11 @@ static tally_status open(tally_dist_optimizer *o)
 /* Differences of rounding, from the program's own changes of w, are removed. */
 static tally_status check_weights(tally_dist_optimizer *o, tally_real *w)
 {
-    const replica r = {o->comm, &o->objective.layout, w, o->run.step, 1e-4};
+    const replica r = {o->comm, &o->objective.layout, w, o->run.step, 1e-4, w};
     char rates[64];
 
     snprintf(rates, sizeof rates, "learning rates that sum to %g", o->lr_sum);
-    TALLY_TRY(replicas_check_program(&r, rates));
-    return dist_share_weights(o, w);
+    return replicas_check_program(&r, rates);
 }
 
 static tally_status step(tally_dist_optimizer *o, tally_real *w)

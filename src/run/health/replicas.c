@@ -55,7 +55,7 @@ static digest digest_of(const replica *r, size_t t)
     const tally_real *w = r->w + s.first;
     digest d = {.hash = XXH3_64bits(w, s.count * sizeof *w)};
 
-    for (size_t i = 0; r->tolerance > 0 && i < s.count; i++) {
+    for (size_t i = 0; isnormal(r->tolerance) && i < s.count; i++) {
         const double x = isfinite(w[i]) ? (double)w[i] : 0;
 
         d.projection += x * ((double)(XXH3_64bits(&i, sizeof i) >> 11) * 0x1p-52 - 1);
@@ -142,7 +142,8 @@ static tally_status compare(const replica *r, const tally_comm *crew, int *right
 {
     tally_comm *c = r->comm;
     const int base = crew->rank - c->rank; /* of a pipeline stage */
-    const uint64_t mine = XXH3_64bits(r->w, r->layout->length * sizeof *r->w);
+    const size_t bytes = r->layout->length * sizeof *r->w;
+    const uint64_t mine = XXH3_64bits(r->w, bytes);
     TALLY_SCOPED uint64_t *hash = tally_allocate((size_t)c->size, sizeof *hash);
     char ranks[256];
     size_t first = 0;
@@ -155,7 +156,8 @@ static tally_status compare(const replica *r, const tally_comm *crew, int *right
 
     TALLY_TRY(tally_broadcast(c, 0, &most, sizeof most));
     TALLY_TRY(find_tensor(r, hash, most, &first));
-    if (first == r->layout->count) return TALLY_OK;
+    if (first == r->layout->count)
+        return r->equalized ? tally_broadcast(c, 0, r->equalized, bytes) : TALLY_OK;
     list_ranks(crew, hash, c->size, most, base, ranks);
     *right = most;
     return TALLY_FAIL(

@@ -19,6 +19,8 @@ typedef struct replica {
     const tally_real *w;
     uint64_t step;
     double tolerance; /* of a tensor's distance, relative to its norm */
+    tally_real
+        *equalized; /* NULL or w: within the tolerance, gets the weights of rank 0 */
 } replica;
 
 /* The same for a program's weights.  The sentence also names the first line of `notes` that
