@@ -36,6 +36,51 @@ def test_shard_sees_each_sample_once():
     assert sharded.dataset == range(23) and sharded.batch_size == 4
 
 
+class Stream(IterableDataset):
+    def __init__(self, rows):
+        self.rows = rows
+
+    def __iter__(self):
+        return iter(range(self.rows))
+
+
+def loaders(rows):
+    return (DataLoader(range(rows), 4), DataLoader(range(rows), 1), DataLoader(Stream(rows), 4),
+            list(torch.arange(rows).split(4)), torch.arange(rows).numpy()[:, None])
+
+
+def test_an_evaluation_is_exact():
+    model = net()
+    optimizer = tally.DistributedOptimizer(sgd(model), model)
+    for rows, has_gradients in itertools.product((1, 4, 4 * SIZE + 1, 4 * SIZE + 4, 4 * SIZE + 7), (False, True)):
+        for loader in loaders(rows):
+            seen, total = torch.zeros(rows), torch.zeros(())
+            with torch.set_grad_enabled(has_gradients):
+                for batch in tally.shard(loader):
+                    assert len(batch) or has_gradients and rows <= 4
+                    seen[batch] += 1
+                for batch in tally.shard(loader) if rows > 4 else ():
+                    total += tally.all_reduce(torch.tensor(len(batch)))
+            assert tally.all_reduce(seen).tolist() == [1] * rows and (total == rows or rows <= 4)
+    optimizer.close()
+
+
+def test_training_takes_the_steps_of_one_process():
+    """The model refuses empty batches, and the last round has from one sample to a whole batch."""
+    for rows in 4 * SIZE + 1, 4 * SIZE + 4:
+        for loader in DataLoader(range(rows), 4), DataLoader(Stream(rows), 4), list(torch.arange(rows).split(4)):
+            whole, model = net(), net()
+            plain, optimizer = sgd(whole), tally.DistributedOptimizer(sgd(model), model)
+            for batch, all_rows in zip(tally.shard(loader), torch.arange(rows).split(4 * SIZE)):
+                for module, its_optimizer, its_rows in (model, optimizer, batch.view(len(batch), -1)), (whole, plain, all_rows):
+                    its_optimizer.zero_grad()
+                    loss_of(module, its_rows.flatten()).backward()
+                    its_optimizer.step()
+            expect_close(weights(model), weights(whole))
+            optimizer.close()
+    assert [len(batch) for batch in tally.shard(DataLoader(range(2 * SIZE), 8))] == [2]
+
+
 def test_shard_has_the_order_of_one_process():
     loader = DataLoader(range(24), 2, shuffle=True)
     torch.manual_seed(3)

@@ -109,7 +109,7 @@ def counts_uneven_batches():
         assert (seen == 1).all(), f"samples were seen {seen} times"
     expect_alike(model, "uneven batches")
     batches = list(tally.shard([torch.tensor(i) for i in range(5)]))
-    assert len(batches) == -(-5 // SIZE), "a list of batches"
+    assert batches == list(range(5))[tally.rank()::SIZE], "a list of batches"
 
 
 def takes_odd_models():
@@ -264,7 +264,7 @@ def streams():
     for batch in tally.shard(torch.utils.data.DataLoader(Stream(), batch_size=2)):
         seen[batch] += 1
     tally.all_reduce(seen)
-    assert (seen >= 1).all(), f"of a stream {seen} were seen"
+    assert (seen == 1).all(), f"of a stream {seen} were seen"
     for _ in tally.shard([1] * (SIZE + 1)):
         break
     assert tally.use(default()).share == 1 / SIZE, "a loop that was left keeps its share"

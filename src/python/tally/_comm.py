@@ -61,6 +61,7 @@ class Comm:
         self.local_rank: int = LIBRARY.tally_comm_node_rank(handle)
         self.local_size: int = LIBRARY.tally_comm_node_size(handle)
         self.shares: dict[int, float] = {}  # batch share of each active shard(), newest last
+        self.calls = self.share_reads = 0  # tell shard() whether a loop calls collectives, and whether it trains
         self.exchanges: list[Any] = []  # the open ones
         self._stall_timeout = stall_timeout
         self._world: World | None = None
@@ -93,12 +94,14 @@ class Comm:
 
         :meta private:
         """
+        self.calls += 1
         if self._checks_exits and not any(map(_has_watchdog, self.exchanges)):
             self.world.barrier()
 
     @property
     def share(self) -> float:
         """This rank's weight in the mean of the current step: 1 / size, unless batches are uneven."""
+        self.share_reads += 1
         return next(reversed(self.shares.values()), 1.0 / self.size)
 
     @share.setter
