@@ -21,6 +21,8 @@ def test_torch_distributed_calls():
     for length in 0, 2**21 + 5:  # widened in pieces
         pattern = (torch.arange(length) % 7).bfloat16()
         assert torch.equal(tally.all_reduce(pattern * (RANK + 1)), pattern * TOTAL)
+    own = torch.tensor(RANK)
+    assert tally.broadcast(own, 1) is own and own == 1
     objects = [RANK]
     tally.broadcast_object_list(objects, src=1)
     assert objects == [1]
@@ -41,9 +43,33 @@ def test_horovod_calls():
     gathered = tally.allgather(mine.expand(RANK, 2))
     assert gathered.tolist() == [[rank + 1] * 2 for rank in range(SIZE) for _ in range(rank)]
     (gathered.sum() + tally.allreduce(mine).sum()).backward()
-    expect_close(mine.grad, 2 * RANK * SIZE + 1)
+    expect_close(mine.grad, 2 * RANK + 1)
     assert tally.allgather_object("x" * RANK) == ["x" * rank for rank in range(SIZE)]
-    assert tally.broadcast_object(RANK, root_rank=1) == 1
+    assert tally.broadcast_object(RANK, root_rank=1) == tally.broadcast_object(RANK, 1, "name") == 1
+    mine.grad = None
+    copy = tally.broadcast(mine, 1, "name")
+    copy.backward(mine.detach())
+    assert copy == 2 and mine == RANK + 1
+    expect_close(mine.grad, TOTAL / SIZE * (RANK == 1))
+    own = torch.tensor(RANK)
+    assert tally.broadcast(own, src=1) is own and own == 1
+    assert tally.allreduce(mine, None, "sum", tally.Compression.none, tally.Sum, prescale_factor=1.) == TOTAL
+
+
+def test_horovod_arguments_with_another_meaning_are_refused():
+    model = net()
+    optimizer = torch.optim.SGD(model.parameters(), .1)
+    for arguments in (tally.Compression.fp16,), (tally.Compression.none, 1, tally.Sum):
+        with raises("only as keywords"):
+            tally.DistributedOptimizer(optimizer, model.named_parameters(), *arguments)
+    with raises("Horovod's compression"):
+        tally.allreduce(torch.ones(1), None, None, tally.Compression.fp16)
+    with raises("only root_rank and name"):
+        tally.broadcast(torch.ones(1), 0, None, True)
+    with raises("use broadcast_optimizer_state"):
+        tally.broadcast_parameters(optimizer.state_dict(), 0)
+    with raises("same shape on all ranks"):
+        tally.allgather(torch.ones(1, 1 + RANK))
 
 
 def test_horovod_program():
@@ -53,7 +79,8 @@ def test_horovod_program():
         loss_of(model, MINE).backward()
         optimizer.step()
     optimizer = tally.DistributedOptimizer(optimizer, named_parameters=model.named_parameters(), op=tally.Average,
-                                           compression=tally.Compression.fp16, backward_passes_per_step=1)
+                                           compression=tally.Compression.fp16, backward_passes_per_step=1,
+                                           gradient_predivide_factor=1.)
     tally.broadcast_parameters(model.state_dict(), root_rank=0)
     tally.broadcast_optimizer_state(optimizer, root_rank=0)
     optimizer.zero_grad()

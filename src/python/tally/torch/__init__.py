@@ -37,13 +37,13 @@ from tally import Comm, TallyError, _torchrun, rank, size, use
 from tally.torch._hook import Hook
 from tally.torch._wrappers._broadcast import broadcast_optimizer_state, broadcast_parameters
 from tally.torch._wrappers._collectives import (ReduceOp, all_gather, all_gather_object, all_reduce, barrier,
-                                                broadcast, broadcast_object, broadcast_object_list,
+                                                broadcast_object, broadcast_object_list,
                                                 destroy_process_group, get_rank, get_world_size,
                                                 init_process_group, is_available, is_initialized)
 from tally.torch._wrappers._ddp import DistributedDataParallel
 from tally.torch._wrappers._horovod import (Average, Compression, Max, Min, Product, Sum, allgather,
-                                            allgather_object, allreduce, allreduce_, broadcast_, init, local_rank,
-                                            local_size, shutdown)
+                                            allgather_object, allreduce, allreduce_, broadcast, broadcast_, init,
+                                            local_rank, local_size, shutdown)
 from tally.torch._wrappers._local import DiLoCo, Gossip, LocalSGD, ParameterServer
 from tally.torch._wrappers._optimizer import DistributedOptimizer
 from tally.torch._wrappers._shard import shard

@@ -9,11 +9,11 @@ from typing import Any
 import numpy as np
 import torch
 
-from tally._comm import Comm, default
+from tally._comm import Comm
 from tally._library import TallyError
 from tally.torch import _staging
 from tally.torch._consensus import compare
-from tally.torch._wrappers._collectives import bytes_of
+from tally.torch._wrappers._collectives import bytes_of, comm_of
 
 _SMALL = 4096  # elements; smaller tensors share one message
 
@@ -75,7 +75,9 @@ def broadcast_parameters(parameters: torch.nn.Module | Mapping[str, Any] | Itera
     Raises:
         TallyError: If the names, shapes or dtypes differ between ranks.
     """
-    comm, root = comm or default(), root if root_rank is None else root_rank
+    comm, root = comm_of(comm), root if root_rank is None else root_rank
+    if isinstance(parameters, Mapping) and "param_groups" in parameters:
+        raise TallyError("broadcast_parameters() got the state of an optimizer: use broadcast_optimizer_state()")
     tensors = _named_tensors(parameters)
     _check_same_model(tensors, root, comm)
     small = [tensor for tensor in tensors.values() if tensor.numel() < _SMALL]
@@ -89,7 +91,7 @@ def broadcast_optimizer_state(optimizer: torch.optim.Optimizer, root_rank: int =
 
     Error feedback and worker momentum belong to one rank and are not copied.
     """
-    comm = comm or default()
+    comm = comm_of(comm)
     compare(comm, "broadcast_optimizer_state()")
     saved, reducer = io.BytesIO(), getattr(optimizer, "_reducer", None)
     feedbacks = [segment.feedback for segment in reducer.segments] if reducer and not reducer.closed else []

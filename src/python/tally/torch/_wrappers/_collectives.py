@@ -106,15 +106,9 @@ def all_reduce(tensor: torch.Tensor, operator: Any = ReduceOp.SUM, group: Comm |
     return Work() if async_op else tensor
 
 
-def broadcast(tensor: torch.Tensor, src: int = 0, group: Comm | None = None, async_op: bool = False,
-              *, root_rank: int | None = None, name: str | None = None) -> Any:
-    """Overwrites ``tensor`` with that of rank ``src``, and returns it.
-
-    With Horovod's keyword ``root_rank``, the result is a new tensor and ``tensor`` is unchanged.
-    """
+def broadcast(tensor: torch.Tensor, src: int = 0, group: Comm | None = None, async_op: bool = False) -> Any:
+    """Overwrites ``tensor`` with that of rank ``src``, and returns it."""
     comm = comm_of(group)
-    if root_rank is not None:
-        tensor, src = tensor.detach().clone(), root_rank
     _check_alike(comm, "broadcast()", tensor, src)
     with _staging.on_host(tensor, read=comm.rank == src) as host:
         comm.broadcast(bytes_of(host), src)
@@ -160,8 +154,8 @@ def all_gather_object(object_list: MutableSequence[Any], obj: Any, group: Comm |
     object_list[:] = [pickle.loads(content.data) for content in contents]
 
 
-def broadcast_object(value: Any = None, root: int = 0, *, obj: Any = None, root_rank: int | None = None,
-                     name: str | None = None) -> Any:
+def broadcast_object(value: Any = None, root: int = 0, name: str | None = None, *, obj: Any = None,
+                     root_rank: int | None = None) -> Any:
     """Returns the picklable ``value`` of rank ``root``.  The keywords are Horovod's names."""
     return default().broadcast_object(value if obj is None else obj,
                                       root if root_rank is None else root_rank)

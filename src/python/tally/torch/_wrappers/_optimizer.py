@@ -248,6 +248,8 @@ def DistributedOptimizer(optimizer: torch.optim.Optimizer, model: Any = None, co
         optimizer = tally.DistributedOptimizer(torch.optim.SGD(model.parameters(), lr=0.1), model)
     """
     check_unwrapped(optimizer)
+    if isinstance(comm, str) or isinstance(overlap, ReduceOp):
+        raise TallyError("DistributedOptimizer() takes Horovod's compression and op only as keywords")
     if op != ReduceOp.AVG:
         raise TallyError("DistributedOptimizer supports only op=Average: scale the loss to get a sum")
     passes = passes if backward_passes_per_step is None else backward_passes_per_step
