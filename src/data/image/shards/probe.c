@@ -1,7 +1,6 @@
 /* probe.c — whether a file or folder holds shards of images.
  *
- * The first samples decide.  Python is started only for a table whose schema mentions a binary
- * column, and its answer is cached. */
+ * The first samples decide.  A table needs Python, so its answer is cached. */
 
 #include "data/image/shards/probe.h"
 
@@ -10,51 +9,14 @@
 #include "data/blocks/store.h"
 #include "data/image/decode/decode.h"
 #include "data/image/shards/reader.h"
-#include "data/io/file.h"
 #include "data/io/file_name.h"
 #include "data/rows/listing.h"
 
-#include <fcntl.h>
-#include <string.h>
-#include <unistd.h>
+#include <sys/stat.h>
 
-enum {
-    SAMPLES = 16,
-    FILES = 2 /* Spark's first part may be empty */,
-    SCHEMA_BYTES = 32 << 10
-};
+enum { SAMPLES = 16, FILES = 2 /* Spark's first part may be empty */ };
 
 static const char tars[] = ".tar .tgz", tables[] = ".parquet .pq .arrow";
-
-/* In Thrift's compact encoding: type BYTE_ARRAY, a repetition, a name, and no converted type. */
-static bool has_binary_element(const uint8_t *at, size_t n)
-{
-    for (size_t i = 0; i + 6 < n; i++)
-        if (memcmp(at + i, "\x15\x0c\x25", 3) == 0 && at[i + 4] == 0x18 &&
-            i + 6 + at[i + 5] < n && at[i + 6 + at[i + 5]] != 0x25)
-            return true;
-    return false;
-}
-
-/* The schema starts an Arrow file, and the footer of a Parquet file. */
-static bool may_have_images(const tally_unit *f)
-{
-    const int file = open(f->path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    const off_t end = (off_t)f->bytes - 8;
-    uint8_t bytes[SCHEMA_BYTES];
-
-    if (file < 0) return false;
-    const bool is_parquet =
-        pread(file, bytes, 8, end) == 8 && memcmp(bytes + 4, "PAR1", 4) == 0;
-    const ssize_t n =
-        pread(file, bytes, sizeof bytes,
-              is_parquet ? end - (off_t)tally_unsigned_at(bytes, 4, true) : 0);
-
-    close(file);
-    return n > 0 &&
-           (is_parquet ? has_binary_element(bytes, (size_t)n)
-                       : memmem(bytes, (size_t)n, "\5\0\0\0bytes", 10) != NULL);
-}
 
 typedef enum finding { NO_IMAGES, IMAGES, LABELED_IMAGES } finding;
 
@@ -90,8 +52,7 @@ static bool is_shard(const char *path, bool needs_labels)
     TALLY_SCOPED_STRBUF answer = {0};
     tally_unit f;
 
-    if (tally_unit_of_file(&f, path) || !f.bytes || (!is_tar && !may_have_images(&f)))
-        return false;
+    if (tally_unit_of_file(&f, path) || !f.bytes) return false;
     const tally_data_group *group = tally_group_set(NULL);
     const tally_status status = tally_group_once(
         "image probe 1", TALLY_PER_HOST, is_tar ? 0 : f.stamp, examine, &f, &answer);
