@@ -21,7 +21,6 @@
 #include "data/rows/listing.h"
 #include "data/rows/metadata.h"
 #include "data/rows/partitions.h"
-#include "data/rows/rows.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -226,65 +225,12 @@ static tally_status choose_splits(tally_example_files *f, const tally_file_list 
                                        : TALLY_OK;
 }
 
-/* A file that cannot be read has none.  Returns the number of fields, if it is delimited text. */
-static size_t list_columns(const char *path, json_t *names)
-{
-    TALLY_SCOPED_ROW_READER r = {0};
-    json_auto_t *widest = json_object();
-
-    if (tally_row_reader_list_columns(&r, path, 0, 0, &(uint64_t){0}, names, widest))
-        tally_error_clear();
-    return r.dialect.columns;
-}
-
-/* Whether it has most of the columns of a part, or without a header as many. */
-static bool is_like(const char *path, json_t *columns, size_t fields)
-{
-    json_auto_t *names = json_object();
-    const size_t own_fields = list_columns(path, names);
-    size_t shared = 0;
-
-    for (void *k = json_object_iter(names); k; k = json_object_iter_next(names, k))
-        shared += json_object_get(columns, json_object_iter_key(k)) != NULL;
-    if (json_object_size(columns)) return 2 * shared > json_object_size(columns);
-    return !json_object_size(names) && own_fields == fields;
-}
-
-/* licenses.csv beside other shards is one of them only if it has their columns. */
-static tally_status remove_descriptions(tally_listing *l, size_t root)
-{
-    tally_file_list *all = &l->shards;
-    json_auto_t *columns = json_object();
-    const char *part = NULL;
-    bool has_doubts = false;
-
-    for (size_t i = all->count; i-- > 0;)
-        if (tally_path_may_describe_data(all->path[i] + root))
-            has_doubts = true;
-        else
-            part = all->path[i];
-    if (!part || !has_doubts) return TALLY_OK;
-    const size_t fields = list_columns(part, columns);
-
-    for (size_t i = all->count; i-- > 0;) {
-        if (!tally_path_may_describe_data(all->path[i] + root) ||
-            is_like(all->path[i], columns, fields))
-            continue;
-        TALLY_TRY(tally_file_list_add(&l->others, all->path[i]));
-        free(all->path[i]);
-        memmove(all->path + i, all->path + i + 1,
-                (--all->count - i) * sizeof *all->path);
-    }
-    return TALLY_OK;
-}
-
 static tally_status find_in_folder(tally_example_files *f, const char *folder,
                                    split role, const char *extensions)
 {
     TALLY_SCOPED_LISTING l = {extensions};
 
     TALLY_TRY(tally_listing_read(&l, folder));
-    TALLY_TRY(remove_descriptions(&l, strlen(folder)));
     tally_file_list *all = l.shards.count ? &l.shards : &l.texts;
 
     if (all->count == 0 && l.hidden.count)

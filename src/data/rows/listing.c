@@ -6,7 +6,6 @@
 #include "base/file.h"
 #include "data/files/record.h"
 #include "data/files/results.h"
-#include "data/files/split_words.h"
 #include "data/io/file_name.h"
 #include "data/io/stream.h"
 #include "data/rows/column_file.h"
@@ -72,20 +71,6 @@ static bool is_skipped(const char *name)
     for (size_t i = 0; i < sizeof starts / sizeof *starts; i++)
         if (strncasecmp(name, starts[i], strlen(starts[i])) == 0)
             return *starts[i] != 'c' || tally_name_ends_in(name, ".arrow");
-    return false;
-}
-
-bool tally_path_may_describe_data(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-
-    if (tally_split_of_path(slash ? slash + 1 : path, false) != UNNAMED) return false;
-    for (; *path; path += strcspn(path, "/")) {
-        path += strspn(path, "/");
-        if (strncasecmp(path, "license", 7) == 0 ||
-            strncasecmp(path, "state.jsonl", 11) == 0)
-            return true;
-    }
     return false;
 }
 
@@ -190,7 +175,6 @@ static tally_status list_entry(tally_listing *l, const char *folder, const char 
                                                                             : NULL;
 
     l->has_image |= tally_name_ends_in(name, images);
-    l->has_arrays |= tally_name_ends_in(name, ".npy .npz");
     if (!to)
         return l->is_probe || is_hidden(path + root)
                    ? TALLY_OK
@@ -244,17 +228,6 @@ tally_status tally_listing_read(tally_listing *l, const char *folder)
         l->shards = l->hidden;
         l->hidden = (tally_file_list){0};
     }
-    bool has_only_descriptions = !l->extensions && (l->texts.count || l->has_arrays);
-
-    for (size_t i = 0; i < l->shards.count; i++)
-        has_only_descriptions &=
-            l->has_arrays
-                ? tally_path_may_describe_data(l->shards.path[i] + strlen(folder))
-                : strcasestr(l->shards.path[i] + strlen(folder) - 1, "/licenses.") !=
-                      NULL;
-    for (size_t i = 0; has_only_descriptions && i < l->shards.count; i++)
-        TALLY_TRY(tally_file_list_add(&l->others, l->shards.path[i]));
-    if (has_only_descriptions) tally_file_list_close(&l->shards);
     tally_file_list_sort(&l->shards);
     tally_file_list_sort(&l->texts);
     tally_file_list_sort(&l->hidden);

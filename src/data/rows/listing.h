@@ -17,14 +17,11 @@ typedef struct tally_listing {
     tally_file_list hidden; /* shards such as _temporary/0/part-0.parquet */
     tally_file_list empty;  /* shards of 0 bytes */
     tally_file_list others; /* all other files but descriptions; none for a probe */
-    bool has_image, has_arrays;
+    bool has_image;
 } tally_listing;
 
 tally_status tally_listing_read(tally_listing *l, const char *folder);
 void tally_listing_close(tally_listing *l);
-
-/* Whether a path below the folder is named like licenses.csv, which may be a part or a description. */
-bool tally_path_may_describe_data(const char *path);
 
 tally_status tally_file_list_match(tally_file_list *l, const char *pattern);
 

@@ -146,9 +146,10 @@ def check_numbers():
 def check_names():
     write("named/train/fr.csv.gzip", gzip.compress(rows()))
     assert samples(folder("named", "train/de.csv", "train/license_plates.csv", "LICENSE.txt"), TABLE) == 120
-    for name, content in ("licenses.csv", b"file,license\na.csv,CC-BY\n"), ("license/all.jsonl", b'{"id": "MIT"}\n'):
-        write(f"licensed/{name}", content)
+    write("licensed/LICENSE.csv", b"file,license\na.csv,CC-BY\n")
     assert samples(folder("licensed", "a.csv"), TABLE) == 40
+    os.rename("licensed/LICENSE.csv", "licensed/licenses.csv")
+    assert "licensed/licenses.csv has 2 columns" in train("licensed", TABLE, code=4).stderr
     assert samples(folder("permits", "permits.csv", "licenses.csv"), TABLE) == 80
     for name in "county", "state":
         write(f"levels/{name}.jsonl", texts())
