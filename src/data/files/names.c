@@ -10,13 +10,15 @@
 
 #include "base/allocation.h"
 
+#include <sodium/utils.h>
 #include <string.h>
 #include <zlib.h>
 
-enum { PLAIN_NAMES_MAX = 32, TEXT_BYTES_MAX = 1 << 30 };
-
-static const char digits[] =
-    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+enum {
+    PLAIN_NAMES_MAX = 32,
+    TEXT_BYTES_MAX = 1 << 30,
+    BASE64 = sodium_base64_VARIANT_ORIGINAL_NO_PADDING
+};
 
 /* Encodes `plain` to `coded`, or decodes if `to` is `plain`. */
 static void swap_repeats(const char *from, char *to, const char *plain, size_t n)
@@ -34,31 +36,18 @@ static void swap_repeats(const char *from, char *to, const char *plain, size_t n
 
 static json_t *to_base64(const uint8_t *bytes, size_t n)
 {
-    TALLY_SCOPED char *text = tally_allocate(n / 3 * 4 + 4, 1);
-    size_t length = 0;
+    const size_t size = sodium_base64_encoded_len(n, BASE64);
+    TALLY_SCOPED char *text = tally_allocate(size, 1);
 
-    for (size_t bit = 0; text && bit < 8 * n; bit += 6) {
-        const size_t i = bit / 8;
-        const unsigned pair = (unsigned)bytes[i] << 8 | (i + 1 < n ? bytes[i + 1] : 0);
-
-        text[length++] = digits[pair >> (10 - bit % 8) & 63];
-    }
-    return text ? json_stringn(text, length) : NULL;
+    return text ? json_string(sodium_bin2base64(text, size, bytes, n, BASE64)) : NULL;
 }
 
 static bool from_base64(const char *text, tally_strbuf *bytes)
 {
-    for (unsigned value = 0, bits = 0; *text; text++) {
-        const char *digit = strchr(digits, *text);
+    const size_t n = strlen(text);
+    uint8_t *to = tally_strbuf_extend(bytes, n);
 
-        if (!digit) return false;
-        value = (value & 0xff) << 6 | (unsigned)(digit - digits);
-        bits += 6;
-        if (bits < 8) continue;
-        bits -= 8;
-        tally_strbuf_add(bytes, &(uint8_t){(uint8_t)(value >> bits)}, 1);
-    }
-    return true;
+    return to && sodium_base642bin(to, n, text, n, NULL, &bytes->n, NULL, BASE64) == 0;
 }
 
 static json_t *pack_plain(tally_passage names)
