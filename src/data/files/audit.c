@@ -12,17 +12,16 @@
 #include "base/file.h"
 #include "base/text.h"
 #include "data/files/record.h"
+#include "data/io/file.h"
 #include "data/io/file_name.h"
 #include "data/progress.h"
 
 #include <ctype.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 enum { DIGITS_MAX = 9, TAR_END_BYTES = 1024, UUID_LENGTH = 32, HASH_LENGTH = 16 };
 
@@ -247,20 +246,14 @@ static void check_unread(const tally_example_files *f, findings *found)
 
 /* ---- the ends of files ---- */
 
-/* end <- the last n bytes.  Returns the size, or 0 if they cannot be read. */
-static uint64_t read_end(const char *path, char *end, size_t n)
+/* end <- the last n bytes, if they can be read. */
+static bool read_end(const char *path, char *end, size_t n)
 {
     struct stat info;
 
     tally_progress_advance();
-    if (stat(path, &info) != 0 || !S_ISREG(info.st_mode)) return 0;
-    const int file = open(path, O_RDONLY | O_CLOEXEC);
-
-    if (file < 0) return 0;
-    const bool is_read = pread(file, end, n, info.st_size - (off_t)n) == (ssize_t)n;
-
-    close(file);
-    return is_read ? (uint64_t)info.st_size : 0;
+    return stat(path, &info) == 0 && S_ISREG(info.st_mode) &&
+           tally_peek(path, (uint64_t)info.st_size - n, end, n) == n;
 }
 
 /* A text in UTF-16 and a placeholder of --sync end in a zero. */

@@ -3,25 +3,19 @@
 #include "data/files/results.h"
 
 #include "base/file.h"
+#include "data/io/file.h"
 
-#include <fcntl.h>
 #include <fnmatch.h>
 #include <string.h>
-#include <unistd.h>
 
 /* The format is the first key of both records. */
 static bool has_format(const char *folder, const char *name, const char *format)
 {
     char path[TALLY_PATH_MOST], head[64] = "";
-    const int file = tally_path(path, "%s/%s", folder, name)
-                         ? -1
-                         : open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 
-    if (file < 0) return false;
-    const bool is_read = read(file, head, sizeof head - 1) > 0;
-
-    close(file);
-    return is_read && strstr(head, "\"format\"") && strstr(head, format);
+    return !tally_path(path, "%s/%s", folder, name) &&
+           tally_peek(path, 0, head, sizeof head - 1) && strstr(head, "\"format\"") &&
+           strstr(head, format);
 }
 
 bool tally_folder_has_results(const char *folder)

@@ -6,6 +6,7 @@
 #include "base/file.h"
 #include "data/files/record.h"
 #include "data/files/results.h"
+#include "data/io/file.h"
 #include "data/io/file_name.h"
 #include "data/io/stream.h"
 #include "data/rows/column_file.h"
@@ -13,14 +14,12 @@
 
 #include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 enum { DEPTH_MAX = 16, FILES_MAX = 1000000 };
 
@@ -32,13 +31,8 @@ static const char shards[] =
 bool tally_file_is_arrow(const char *path)
 {
     char head[6] = "";
-    const int file = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 
-    if (file < 0) return false;
-    const bool whole = pread(file, head, sizeof head, 0) == (ssize_t)sizeof head;
-
-    close(file);
-    return whole &&
+    return tally_peek(path, 0, head, sizeof head) == sizeof head &&
            (memcmp(head, "PAR1\x15", 5) == 0 || memcmp(head, "ARROW1", 6) == 0 ||
             memcmp(head, "\xff\xff\xff\xff", 4) == 0 ||
             memcmp(head, TALLY_COLUMN_FILE_MAGIC, 6) == 0);
