@@ -105,5 +105,4 @@ void tally_examples_summarize(tally_source *s, const tally_tokenizing *z,
     }
     for (size_t i = are_same; i < 3; i++)
         tally_unusable_warn(&counts[i].unusable, s);
-    tally_example_files_warn(files, s);
 }

@@ -272,7 +272,6 @@ static void warn(const texts *r)
         tally_note_warn(
             r->source,
             "the model has none of the data's class names, so classes are matched by index");
-    tally_example_files_warn(&r->files, r->source);
 }
 
 /* Hashes all tokens, or with of_labels all labels. */

@@ -11,13 +11,13 @@
 
 #include "base/allocation.h"
 #include "base/file.h"
+#include "base/status.h"
 #include "base/text.h"
 #include "data/files/audit.h"
 #include "data/files/record.h"
 #include "data/files/split_words.h"
 #include "data/io/file_name.h"
 #include "data/json.h"
-#include "data/note.h"
 #include "data/rows/listing.h"
 #include "data/rows/metadata.h"
 #include "data/rows/partitions.h"
@@ -243,11 +243,8 @@ static tally_status find_in_folder(tally_example_files *f, const char *folder,
         return TALLY_FAIL(FILE, "%s has no %s files", folder,
                           extensions ? extensions
                                      : "JSON Lines, Parquet, Arrow, CSV or text");
-    const tally_status status = tally_card_read(folder, &f->card);
-
+    TALLY_TRY(tally_card_read(folder, &f->card));
     f->is_folder = true;
-    f->lacks_yaml = status == TALLY_UNSUPPORTED;
-    if (!f->lacks_yaml) TALLY_TRY(status);
     TALLY_TRY(find_partitions(all, strlen(folder)));
     for (size_t i = 0; i < 3; i++) {
         f->of[i].are_documents = all->are_documents;
@@ -326,7 +323,6 @@ tally_status tally_parts_find(tally_example_files *f, const char *const path[3],
         TALLY_TRY(tally_file_record_add(path[s], other.of, examined));
         tally_file_list_close(&f->of[s]);
         f->of[s] = other.of[from];
-        f->lacks_yaml |= other.lacks_yaml;
         other.of[from] = (tally_file_list){0};
     }
     return TALLY_OK;
@@ -357,12 +353,4 @@ void tally_example_files_describe(const tally_example_files *f, char *text,
         tally_text_append(text, capacity, used, ", %zu other file%s left out: %s",
                           f->left_out.count, tally_text_plural(f->left_out.count),
                           tally_name_list_print(&f->left_out, 2, names));
-}
-
-void tally_example_files_warn(const tally_example_files *f, tally_source *s)
-{
-    if (f->lacks_yaml)
-        tally_note_warn(
-            s,
-            "the splits and classes in README.md are not read without PyYAML (python3 -m pip install pyyaml)");
 }

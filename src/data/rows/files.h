@@ -14,7 +14,6 @@ typedef struct tally_example_files {
     tally_file_list of[3]; /* by tally_split */
     bool is_folder;
     bool has_parts;           /* a path is a folder or a pattern */
-    bool lacks_yaml;          /* to read its README.md */
     tally_name_list left_out; /* its files that are in no list */
     tally_file_list unread;   /* the paths of those that no description excludes, */
     tally_file_list empty;    /* and of the parts that have 0 bytes */
@@ -48,9 +47,6 @@ tally_status tally_folder_check_count(const char *path);
 /* Appends "; 2 training files, ..." to a text, unless the training set is a file. */
 void tally_example_files_describe(const tally_example_files *f, char *text,
                                   size_t capacity, size_t *used);
-
-/* Adds a warning to the source (data/note.h) if README.md could not be read. */
-void tally_example_files_warn(const tally_example_files *f, tally_source *s);
 
 void tally_example_files_close(tally_example_files *f);
 

@@ -28,7 +28,7 @@ configs:
 ---
 END
 expect 0 " 7 examples.*1 test file" plan card
-TALLY_PYTHON=/nowhere expect 0 "not read without PyYAML" plan card
+TALLY_PYTHON=/nowhere expect 10 "README.md needs Python with PyYAML" plan card
 { echo '{"text": 1}' && examples 7; } >bad.jsonl
 expect 0 "warning: skipped 1 unusable row (bad.jsonl:1" plan bad.jsonl
 grep -q " 7 examples" err || fail "bad.jsonl: $(cat err)"

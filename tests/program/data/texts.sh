@@ -153,5 +153,5 @@ dataset_info:
 END
 expect 0 "classes: yes, no" train set
 expect 0 "warning: .*matched by index" "$TALLY" eval splits --data set
-TALLY_PYTHON=/nowhere expect 0 "warning: .*without PyYAML" train set --quiet
+TALLY_PYTHON=/nowhere expect 10 "README.md needs Python with PyYAML" train set --quiet
 finish
