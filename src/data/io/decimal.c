@@ -30,43 +30,13 @@ tally_status tally_refuse(tally_place place, const char *format, ...)
                       place.unit, place.at, what);
 }
 
-/* Past the digits at *text, which it counts. */
-static size_t take_digits(const char **text)
-{
-    size_t count = strspn(*text, "0123456789");
-
-    *text += count;
-    return count;
-}
-
-static void take_sign(const char **text)
-{
-    *text += **text == '+' || **text == '-';
-}
-
-static bool is_decimal(const char *text)
-{
-    take_sign(&text);
-    size_t digits = take_digits(&text);
-
-    if (*text == '.') {
-        text++;
-        digits += take_digits(&text);
-    }
-    if (digits == 0) return false;
-    if (*text == 'e' || *text == 'E') {
-        text++;
-        take_sign(&text);
-        if (take_digits(&text) == 0) return false;
-    }
-    return *text == '\0';
-}
-
 const char *tally_decimal(const char *text, double *value)
 {
     const double most = sizeof(tally_real) == sizeof(float) ? (double)FLT_MAX : DBL_MAX;
+    double x;
 
-    if (!is_decimal(text)) return "is not a decimal number";
-    if (!tally_text_real(text, value) || fabs(*value) > most) return "is out of range";
-    return NULL;
+    if (text[strspn(text, "0123456789+-.eE")] || !tally_text_real(text, &x))
+        return "is not a decimal number";
+    *value = x;
+    return fabs(x) > most ? "is out of range" : NULL;
 }
