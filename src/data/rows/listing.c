@@ -14,11 +14,11 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fnmatch.h>
 #include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 #include <sys/stat.h>
 
 enum { DEPTH_MAX = 16, FILES_MAX = 1000000 };
@@ -49,23 +49,15 @@ void tally_listing_close(tally_listing *l)
     tally_file_list_close(&l->others);
 }
 
-/* Hidden, or a description of the data. */
+/* Hidden, or a description of the data.  state.jsonl, license_plates.csv and the folder licenses/ are data. */
 static bool is_skipped(const char *name)
 {
-    static const char *const starts[] = {
-        ".",          "README.", "LICENSE", "dataset_info", "dataset_dict.json",
-        "state.json", "cache-"};
+    static const char names[] =
+        "@(.*|readme.*|license?(.*)|license*.@(txt|text|md)|dataset_info*|dataset_dict.json*|state.json!(l*)|cache-*.arrow)";
 
     if (strncmp(name, "__", 2) == 0) return !strchr(name, '=');
-    /* state.jsonl, license_plates.csv and the folder licenses/ may be data. */
-    if (strncasecmp(name, "state.jsonl", 11) == 0) return false;
-    if (strncasecmp(name, "license", 7) == 0 && name[7] && name[7] != '.')
-        return tally_name_ends_in(name, texts) ||
-               (!strchr(name, '.') && strncmp(name, "LICENSE", 7) == 0);
-    for (size_t i = 0; i < sizeof starts / sizeof *starts; i++)
-        if (strncasecmp(name, starts[i], strlen(starts[i])) == 0)
-            return *starts[i] != 'c' || tally_name_ends_in(name, ".arrow");
-    return false;
+    return fnmatch(names, name, FNM_EXTMATCH | FNM_CASEFOLD) == 0 ||
+           fnmatch("LICENSE*([!.])", name, FNM_EXTMATCH) == 0;
 }
 
 /* As in Spark, a name that starts with _ is not data, unless it is a partition. */
