@@ -5,7 +5,6 @@
 #include "base/allocation.h"
 #include "base/text.h"
 #include "data/image/shards/label.h"
-#include "data/image/shards/tar.h"
 #include "data/rows/files.h"
 
 #include <inttypes.h>

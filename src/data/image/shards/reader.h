@@ -41,6 +41,11 @@ tally_status tally_shard_reader_next(tally_shard_reader *r, bool *found);
 
 void tally_shard_reader_close(tally_shard_reader *r);
 
+/* The same for the tar file r->path, in tar.c.  Closing accepts a reader without one. */
+tally_status tally_shard_tar_open(tally_shard_reader *r);
+tally_status tally_shard_tar_next(tally_shard_reader *r, bool *found);
+void tally_shard_tar_close(tally_shard_reader *r);
+
 #define TALLY_SCOPED_SHARD_READER                                                      \
     __attribute__((cleanup(tally_shard_reader_close))) tally_shard_reader
 

@@ -4,10 +4,9 @@
  * WebDataset defines it: 0001.jpg with 0001.cls, or with 0001.json that has a key "label".
  * An extension that occurs again starts another sample. */
 
-#include "data/image/shards/tar.h"
-
 #include "data/image/folder/names.h"
 #include "data/image/shards/label.h"
+#include "data/image/shards/reader.h"
 #include "data/json.h"
 
 #include <archive.h>
