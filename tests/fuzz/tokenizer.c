@@ -33,7 +33,7 @@ static void use(tally_tokens *t, tally_passage text)
 
     assert(status == TALLY_OK || status == TALLY_FORMAT);
     t->chat_is_guessed = true; /* Jinja2 is not fuzzed here */
-    if (tally_chat_open(&c, t, NULL) == TALLY_OK && (c.is_guessed || !c.is_template))
+    if (tally_chat_open(&c, t, NULL) == TALLY_OK && c.format)
         tally_chat_prompt(&c, (tally_conversation){messages, 3}, sink);
     tally_chat_close(&c);
     t->model_vocabulary %= 4096; /* millions of unused IDs only take time */
