@@ -1,5 +1,8 @@
 """numpy_loop.py — tally.DistOptimizer and tally.Exchange on nested dicts of read-only arrays."""
 
+import json
+import pathlib
+import tempfile
 import unittest
 
 import numpy as np
@@ -129,6 +132,16 @@ def test_the_server_converges_across_a_resume():
         final = train(second, range(10 + RANK, 100), 1).finish()
         assert_equal(final, tally.broadcast_object(final))
         assert_allclose(final["layer"]["w"], 1, atol=0.2)
+
+
+def test_the_server_records_the_steps_of_the_program():
+    with tempfile.TemporaryDirectory() as own:
+        folder = pathlib.Path(tally.broadcast_object(own), "run")
+        train(tally.DistOptimizer(tree(0), strategy="async", consistency="ssp", output=str(folder)), range(7)).finish()
+        if RANK == 0:
+            lines = [json.loads(line) for line in (folder / "metrics.jsonl").read_text().splitlines()]
+            sent = [line for line in lines if line["name"] == "exchange/bytes_sent"][-1]
+            assert sent["step"] == 7 and (sent["value"] > 0 or SIZE == 1), sent
 
 
 def test_misuse():

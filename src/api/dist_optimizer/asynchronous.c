@@ -14,6 +14,7 @@
 #include "api/dist_optimizer/dist_optimizer.h"
 #include "base/declaration.h"
 #include "base/option.h"
+#include "comm/collective/butterfly/merge.h"
 #include "comm/comm.h"
 #include "comm/progress.h"
 #include "run/accounting.h"
@@ -96,7 +97,7 @@ static tally_status after_step(tally_run *run, const tally_score *score, double 
     tally_dist_optimizer *o = run->objective->inner;
 
     (void)score, (void)rate;
-    TALLY_TRY(dist_log_step(run));
+    if (!o->finishing) TALLY_TRY(dist_log_step(run));
     if (!stop) return TALLY_OK;
     TALLY_TRY(run->snapshot(run)); /* gives every rank the state of all slices */
     for (int r = 0; o->servers_optimize && r < o->comm->size; r++)
@@ -243,9 +244,13 @@ static tally_status finish(tally_dist_optimizer *o, tally_real *w)
     memcpy(w, o->run.w, dist_vector_bytes(o));
     TALLY_TRY(tally_gather_wait(&o->arrivals));
     if (!o->run.options->out) return TALLY_OK;
-    const job_counters counters = job_counters_of(&o->run);
+    job_counters counters = job_counters_of(&o->run);
 
-    return job_counters_log_ranks(&counters, o->run.step, &o->run.result);
+    counters.step =
+        o->pushes; /* the run's step also counts the pushes of finished ranks */
+    TALLY_TRY(tally_merge_max(o->comm, &counters.step));
+    TALLY_TRY(job_counters_log(&counters));
+    return job_counters_log_ranks(&counters, counters.step, &o->run.result);
 }
 
 const dist_driver dist_asynchronous = {open, step, finish};
