@@ -56,9 +56,9 @@ def test_closing_the_communicator_compares_too():
 
 
 def test_step_100_finds_one_changed_value():
-    model = nn.Sequential(nn.Linear(6, 200), nn.Linear(200, 3))
+    model = nn.Sequential(nn.Linear(6, 7000), nn.Linear(7000, 3))
     _, optimizer, _ = wrap("optimizer", model)
-    optimizer.param_groups[0]["lr"] = .001
+    optimizer.param_groups[0]["lr"] = 1e-5
     train(model, optimizer, 99)
     model[0].weight.data[0, 1] += IS_LAST
     with raises(f"after step 100 rank {SIZE - 1} holds different weights than rank 0, first in 0.weight"):

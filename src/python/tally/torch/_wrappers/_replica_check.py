@@ -19,7 +19,7 @@ from tally._library import LIBRARY
 from tally.torch._consensus import compare
 from tally.torch._method import REAL_DTYPE
 
-_EVERY, _SAMPLED_VALUES = 100, 128
+_EVERY, _SAMPLED_VALUES, _SMALL_MODEL = 100, 128, 1 << 16
 _checks: weakref.WeakKeyDictionary[Any, ReplicaCheck] = weakref.WeakKeyDictionary()
 
 
@@ -52,8 +52,9 @@ class ReplicaCheck:
         trained = {name: p for name, p in named if p.requires_grad and id(p) not in self._ignored}
         if (addresses := [p.data_ptr() for p in trained.values()]) != self._addresses:
             self._views.clear()
-            self._views.update((name, p.detach().view(-1)[::p.numel() // _SAMPLED_VALUES | 1]) for name, p in trained.items()
-                               if p.is_contiguous() and p.device == next(iter(trained.values())).device)
+            is_small = sum(p.numel() for p in trained.values()) <= _SMALL_MODEL
+            self._views.update((name, p.detach().view(-1)[::1 if is_small else p.numel() // _SAMPLED_VALUES | 1])
+                               for name, p in trained.items() if p.is_contiguous() and p.device == next(iter(trained.values())).device)
             self._addresses, self._shapes = addresses, {name: view.shape for name, view in self._views.items()}
         shapes, parts = self._shapes, list(self._views.values())
         if (self._steps + 1) % _EVERY == 0:
