@@ -7,8 +7,8 @@
 #include <stdbool.h>
 #include <string.h>
 
-/* json_loadb for a text that may have NUL in its strings, and integers beyond 64 bits, which
- * become reals. */
+/* json_loadb for a text that may have NUL in its strings, integers beyond 64 bits, which
+ * become reals, and NaN and Infinity, which become null. */
 json_t *tally_json_parse(const char *text, size_t n, json_error_t *error);
 
 /* "" if the key is absent or is no string. */

@@ -12,6 +12,7 @@
 #include "run/checkpoint/migrate.h"
 
 #include "base/aliases.h"
+#include "base/allocation.h"
 #include "base/spec/pairs.h"
 #include "data/json.h"
 #include "run/checkpoint/description.h"
@@ -196,6 +197,11 @@ static void migrate_files(migration *m)
         m->may_read_other_rows |= is_early && has_source(m, sources[i]);
     m->may_read_other_rows |=
         has_key(m->schema, "unit_bytes") && !has_key(m->schema, "groups_files");
+    /* Up to 1.1 the rows of JSON Lines that have NaN or Infinity were skipped. */
+    TALLY_SCOPED char *names = json_dumps(files, 0);
+
+    m->may_read_other_rows |=
+        names && (strstr(names, ".jsonl") || strstr(names, ".ndjson"));
     json_object_del(m->schema, "groups_files");
     json_object_del(m->description, "dealt");
     json_object_del(files, "legacy");
