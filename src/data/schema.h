@@ -32,6 +32,7 @@ typedef struct tally_column {
     bool has_indicator; /* a last feature is 1 if the value is missing */
     bool
         takes_words; /* numbers that may be codes: a word among them counts as missing */
+    bool is_duration;   /* or a time of day: a number of seconds in any notation */
     bool has_levels;    /* the nearest integer of a number is also a category */
     bool asinh;         /* a scaled number becomes its inverse hyperbolic sine */
     double from, by;    /* a number x is scaled to (x - from) / by */

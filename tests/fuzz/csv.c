@@ -83,6 +83,32 @@ static void check_again(const tally_csv *o, const uint8_t *bytes, size_t count,
     free(text);
 }
 
+/* Column v is split as a stored schema says, and every cell is tried as a quantity. */
+static void read_nested(const uint8_t *bytes, size_t count)
+{
+    char v[] = "v", first[] = "v[0]", second[] = "v[1]", field[] = "v.a",
+         item[] = "v.b.c[0]";
+    tally_column columns[] = {{first}, {second}, {field}, {item}};
+    const tally_schema schema = {4, columns};
+    TALLY_SCOPED_ROW_READER r = {.request.label = v};
+    tally_nested nested = {0};
+    bool found = !tally_stream_over(&r.stream, "input", bytes, count, NULL) &&
+                 !tally_row_reader_open(&r, NULL) && !r.stream.binary &&
+                 !tally_nested_open(&nested, &r, &schema);
+
+    while (found && !tally_row_reader_next(&r, &found) && found) {
+        tally_nested_fill(&nested, &r, NULL, 0);
+        for (const tally_cell *c = r.record.cell; c < r.record.cell + r.dialect.columns;
+             c++) {
+            double seconds;
+
+            assert(!tally_cell_duration(c, &seconds) || !isnan(seconds));
+            tally_cell_has_unit(c);
+        }
+    }
+    tally_nested_close(&nested);
+}
+
 static void read_texts(const uint8_t *bytes, size_t count, bool may_be_one_column)
 {
     tally_unusable_rows unusable = {0};
@@ -103,6 +129,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t count)
     char name[] = "y", number[] = "2";
 
     if (count == 0) return 0;
+    read_nested(bytes + 1, count - 1);
     read_texts(bytes + 1, count - 1, bytes[0] & 64);
     tally_csv o = {.label = bytes[0] & 8 ? number : name,
                    .header = bytes[0] % 3,

@@ -176,7 +176,7 @@ class Tables(unittest.TestCase):
                 (ValueError, "equal lengths", {"size": [1, 2], "color": ["red"], "code": [3]}),
                 (TypeError, "size is numeric", [["big", "red", 3]]),
                 (TypeError, "expected a category such as 'blue'", np.array([[1., 0, 3]])),
-                (tally.TallyError, "inf in column size", [[np.inf, "red", 3]])]:
+                (tally.TallyError, r"1e\+300 in column size", [[1e300, "red", 3]])]:
             self.assertRaisesRegex(error, message, self.model.predict, samples)
 
 

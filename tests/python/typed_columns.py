@@ -165,19 +165,16 @@ def check_frames(rng):
     model = tally.train(frame[["b"]].to_numpy(), y, data__missing="-999.0", **QUICK)
     np.testing.assert_array_equal(model.predict(np.array([[-999.0]])), model.predict(np.array([[np.nan]])))
     assert tally.train(frame[["b", "on", "a"]], "on", data__ignore=[3], **QUICK).columns == ["b"]
-    frame.loc[7, "b"] = np.inf
-    try:
+    np.testing.assert_array_equal(model.predict(np.array([[np.inf]])), model.predict(np.array([[np.nan]])))
+    frame.loc[7, "b"] = 1e300
+    with np.testing.assert_raises_regex(tally.TallyError, r'^X: row 7: "1e\+300" is not a number, but column b'):
         tally.train(frame, y, **QUICK)
-    except tally.TallyError as error:
-        assert str(error).startswith('X: row 7: "inf" is not a number, but column b'), error
-    else:
-        raise AssertionError("inf was accepted")
 
 
 def check_other_types(rng):
     pick = rng.integers(0, 3, 300)
     table = pa.table({"uuid": pa.array([bytes([i] * 16) for i in pick.tolist()], pa.uuid()),
-                      "tags": [["a", str(i)] for i in pick], "point": [{"x": i} for i in pick.tolist()],
+                      "tags": [["a", str(i)] for i in pick], "point": [{"x": f"p{i}"} for i in pick],
                       "view": pa.array([f"v{i}" for i in pick], pa.string_view()), "y": pick % 2})
     pq.write_table(table, "other.parquet")
     model = tally.train("other.parquet", "y", **QUICK)
@@ -204,7 +201,7 @@ def check_vectors(rng):
                       "map": pa.array([{"a": i} for i in pick.tolist()], pa.map_(pa.string(), pa.int64()))})
     pq.write_table(table, "vectors.parquet")
     model = tally.train("vectors.parquet", "y", **QUICK)
-    assert model.columns == ["v[0]", "v[1]", "fixed[0]", "fixed[1]", "map"]
+    assert model.columns == ["v[0]", "v[1]", "fixed[0]", "fixed[1]", "map.a"]
     wanted = predict_file(model, "vectors.parquet")[1]
     other = tally.train(table, "y", test_data=table[:50], output="vectors", **QUICK)
     assert columns_of(other) == columns_of(model)
@@ -216,7 +213,7 @@ def check_vectors(rng):
         with np.testing.assert_raises_regex(ValueError, "lists of 2"):
             model.predict(frame.assign(v=[[0.5] * width] * 300))
     assert tally.train(table, "y", data__ignore=["v", "map"], **QUICK).columns == ["fixed[0]", "fixed[1]"]
-    assert tally.train(table, "y", data__ignore=[3], **QUICK).columns == ["map"]
+    assert tally.train(table, "y", data__ignore=[3], **QUICK).columns == ["v[0]", "v[1]", "map.a"]
 
 
 def check_kinds_and_missing_values(rng):

@@ -314,8 +314,7 @@ class Reader:
         listed, widths = f"+{'+'.join(options)}+".lower(), {}
         numbered = list(kinds)[:max([int(word) for word in listed.split("+") if word.isdecimal()], default=0)]
         for name in names:
-            is_ids = item_type(kinds[name]) == INT64 and not types.is_fixed_size_list(kinds[name])
-            if is_ids or name in numbered or f"+{name.lower()}+" in listed:
+            if name in numbered or f"+{name.lower()}+" in listed:
                 continue
             seen = set()
             for row, batch in self.file.batches(0, None, {name}, 1):

@@ -34,7 +34,7 @@ def _vector(y: Any) -> np.ndarray:
         values = np.asarray(y, {"b": bool, "i": np.int64, "f": np.float64}[y.dtype.kind])
         if (values == values).all():
             return values
-    values = np.asarray(y.toarray() if hasattr(y, "toarray") else y, object)
+    values = _tables.cells(y.toarray() if hasattr(y, "toarray") else y)
     if values.ndim == 0:
         raise TypeError(f"y is of type {type(y).__name__}; expected one label for each sample")
     for index, value in enumerate(values.flat):
@@ -83,7 +83,8 @@ class Encoder:
         values = _vector(y)
         if self.regression:
             if values.dtype.kind not in "biuf" or not np.isfinite(values).all():
-                raise ValueError("regression needs a finite number for each sample in y")
+                raise ValueError("regression needs a finite number for each sample in y; write quantities such as "
+                                 "$56.7M as plain numbers in one unit")
             return values.astype(np.float64)
         if self.may_be_counts and values.dtype.kind in "iu":
             return values.astype(str)

@@ -11,6 +11,7 @@ from typing import Any
 import numpy as np
 
 MAX_NAME_BYTES = 255  # of a column or a class
+SPLIT = "split into columns"  # TALLY_SPLIT_REASON
 
 
 def keys(table: Any) -> list[Any] | None:
@@ -50,9 +51,9 @@ def shape(column: Any) -> tuple[int, ...]:
     return getattr(column, "shape", None) or cells(column).shape
 
 
-def split_vectors(name: str, column: Any, takes_integers: bool = False) -> dict[str, np.ndarray]:
-    """The columns name[0], name[1], ... of equally long lists of numbers; none for any other column.  Lists of
-    integers are ids unless their type has a fixed length, as in Parquet."""
+def split_vectors(name: str, column: Any) -> dict[str, np.ndarray]:
+    """The columns name[0], name[1], ... of equally long lists of numbers; none for any other column.  The
+    library would split them alike, but from their text."""
     kind = str(getattr(column, "dtype", None) or getattr(column, "type", "object"))
     if not re.match(r"object|\w*list<|List|Array", kind):
         return {}
@@ -66,7 +67,7 @@ def split_vectors(name: str, column: Any, takes_integers: bool = False) -> dict[
         x = np.array(present, float) if x.dtype == object else x  # with None
     except (TypeError, ValueError):
         return {}
-    if x.ndim != 2 or x.dtype.kind not in ("fiu" if takes_integers or kind.startswith(("fixed", "Array")) else "f"):
+    if x.ndim != 2 or x.dtype.kind not in "fiu":
         return {}
     if not is_present.all():
         x = np.where(is_present[:, None], x[np.cumsum(is_present) - 1], np.nan)

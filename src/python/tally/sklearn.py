@@ -71,7 +71,7 @@ class _Estimator(BaseEstimator):
         if _tables.keys(X) is None:
             if isinstance(X, (list, tuple)) and np.asarray(X).dtype.kind == "U":
                 X = np.asarray(X, object)
-            X = check_array(X, accept_sparse="csr", dtype=None, ensure_all_finite="allow-nan",
+            X = check_array(X, accept_sparse="csr", dtype=None, ensure_all_finite=False,
                             ensure_min_samples=1 + reset, estimator=self, input_name="X")
         return validate_data(self, X, reset=reset, skip_check_array=True)
 

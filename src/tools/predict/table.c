@@ -137,7 +137,7 @@ static bool lacks_column(const predict_input *r)
             !tally_column_names_find(&r->form->index, r->schema.column[k].name, false,
                                      &(size_t){0}))
             return true;
-    return r->form->absent;
+    return r->form->absent > r->form->items;
 }
 
 /* The output has the columns of the first part, so that part gets those of all others. */
@@ -170,7 +170,8 @@ static void warn_of_absent(const predict_input *r)
                                    json_string_value(json_array_get(t->columns, k)), k))
             break;
     for (size_t k = d->columns - d->absent; k < d->columns; k++)
-        if (!tally_column_names_find(&all, d->name[k], false, &(size_t){0}))
+        if (!d->profile[k].is_item &&
+            !tally_column_names_find(&all, d->name[k], false, &(size_t){0}))
             tally_name_list_add(&absent, d->name[k], NULL);
     tally_column_names_close(&all);
     if (absent.count)

@@ -99,6 +99,12 @@ static const char *name_of(const predict_writer *w, size_t k, char text[32])
     return text;
 }
 
+/* The output has a list or an object as the input does, without the columns of its items. */
+static bool is_item(const predict_writer *w, size_t k)
+{
+    return w->form->items && w->form->profile[k].is_item;
+}
+
 /* An added column gets a suffix if the input has its name. */
 static const char *name_added(const predict_writer *w, const char *prefix,
                               const char *name, char text[ADDED_NAME_MAX])
@@ -127,8 +133,8 @@ static tally_status write_header(predict_writer *w)
     char name[ADDED_NAME_MAX], class[TALLY_WORD_MOST];
 
     if (w->json || !w->form->name) return TALLY_OK;
-    for (size_t k = 0; k < w->form->columns; k++)
-        TALLY_TRY(add_field(w, w->form->name[k], false));
+    for (size_t k = 0; k < w->columns; k++)
+        TALLY_TRY(add_field(w, w->form->name[w->cell[k]], false));
     name_prediction(w, name);
     TALLY_TRY(add_field(w, name, false));
     if (classifies(w))
@@ -201,6 +207,7 @@ static tally_status keep_object(predict_writer *w, const tally_records *cells)
 
     for (size_t k = 0;
          k < w->form->columns + (w->last_column != NULL) && k < cells->count; k++) {
+        if (is_item(w, k)) continue;
         char *text = text_of(&cells->cell[k]);
 
         json_object_set_new(row, name_of(w, k, name),
@@ -358,12 +365,13 @@ tally_status predict_writer_open(predict_writer *w)
 {
     w->separator = choose_separator(w);
     w->point = w->form->point;
-    w->columns = w->form->columns;
+    w->columns = w->form->columns - w->form->items;
     w->names = w->form->name ? json_array() : NULL;
     w->cell = tally_allocate(w->columns + 1, sizeof *w->cell);
     if (!w->cell) return TALLY_FAIL(MEMORY, "no memory for %zu columns", w->columns);
-    for (size_t k = 0; k < w->columns; k++) {
-        w->cell[k] = k;
+    for (size_t k = 0, i = 0; k < w->form->columns; k++) {
+        if (is_item(w, k)) continue;
+        w->cell[i++] = k;
         if (w->form->name &&
             json_array_append_new(w->names, json_string_nocheck(w->form->name[k])) != 0)
             return TALLY_FAIL(MEMORY, "no memory for %zu columns", w->columns);
@@ -388,7 +396,7 @@ tally_status predict_writer_begin_part(predict_writer *w)
             w->cell[k] = SIZE_MAX;
         matched += w->cell[k] != SIZE_MAX;
     }
-    if (w->json || matched == d->columns) return TALLY_OK;
+    if (w->json || matched >= d->columns - d->items) return TALLY_OK;
     return TALLY_FAIL(
         FORMAT,
         "%s has columns that the first file lacks; --format jsonl writes each row with its own",

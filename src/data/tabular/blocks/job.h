@@ -27,8 +27,8 @@ typedef struct tally_column_plan {
     double words; /* as in tally_profile, like the next two lines */
     uint32_t values;
     bool abbreviations, is_partition;
-    bool declared, reals;  /* as in tally_column */
-    uint8_t kind, order;   /* a tally_column_kind and a tally_date_order */
+    bool declared, reals, is_duration; /* as in tally_column */
+    uint8_t kind, order;               /* a tally_column_kind and a tally_date_order */
     uint8_t date_failures; /* readings that have left too many values undated */
     bool is_typed;         /* the file declares categories or dates */
     bool is_final;         /* its categories do not become numbers */

@@ -1,6 +1,7 @@
 /* kinds.c — checks the kind of each column, which the first rows have suggested, against all rows.
  *
  *     more than four fifths are dates                                a date
+ *     most are durations or times of day                             a number, without further tests
  *     half are numbers                                               a number, except for:
  *         a few levels with a word among them: 2, 3, 4, "5 or more"  categories
  *         codes: 02134, 64-bit ids, or several such as 140A          categories
@@ -98,6 +99,10 @@ static void revise_feature(const tally_table_merger *m, const tally_merged_colum
 
     if (to->date.order) {
         revise_dates(m, g, values, planned);
+    } else if (tally_csv_has_durations(values, g->like[TALLY_LIKE_DURATION],
+                                       (size_t)c->distinct)) {
+        planned->kind = TALLY_NUMBER;
+        planned->declared = planned->is_duration = true;
     } else if (m->total.options->dates && planned->date_failures < 2 &&
                (planned->order = (uint8_t)tally_date_detect(
                                      &g->dates, values, m->total.options->date_order)
@@ -204,8 +209,19 @@ static void warn_of_dates(const tally_table_merger *m, const tally_merged_column
 void tally_table_warn_of_text(const tally_table_merger *m, tally_source *s)
 {
     const tally_merged_column *dates = NULL, *numbers = NULL;
-    char option[TALLY_ADVICE_MAX];
+    char option[TALLY_ADVICE_MAX], list[TALLY_NAME_LIST_TEXT_MAX];
+    tally_name_list quantities = {0};
 
+    for (const tally_merged_column *c = m->column; c < m->column + m->columns; c++)
+        if (c->has_quantities)
+            tally_name_list_add(&quantities,
+                                *c->slot.to->name ? c->slot.to->name : "without a name",
+                                NULL);
+    if (quantities.count)
+        tally_note_warn(
+            s,
+            "column %s has quantities in an unknown notation, which are read as text; write them as plain numbers in one unit, or confirm categories with --data.words",
+            tally_name_list_print(&quantities, 4, list));
     for (const tally_merged_column *c = m->column; c < m->column + m->columns - 1;
          c++) {
         if (!dates && (has_unread_dates(m, c) || has_basic_dates(m, c))) dates = c;
@@ -282,6 +298,7 @@ bool tally_table_revise_kinds(tally_table_merger *m)
         planned->abbreviations |= g->abbreviations && g->has_na;
         is_revised |= planned->kind != before.kind || planned->order != before.order ||
                       planned->has_levels != before.has_levels ||
+                      planned->is_duration != before.is_duration ||
                       planned->abbreviations != before.abbreviations;
     }
     return is_revised;

@@ -82,6 +82,33 @@ static void drop_vocabulary(tally_merged_column *c)
         c->id[--c->ids] = -1;
 }
 
+/* A few quantities, such as 4 GB and 8 GB, are good categories. */
+static bool has_quantities(const tally_table_merger *m, const tally_merged_column *c)
+{
+    const tally_csv_gaps *g = &m->total.gaps[c->slot.column];
+    const bool is_label = c->slot.column == m->total.schema->count;
+    const size_t values = m->total.rows - g->missing;
+
+    return !(is_label ? c->slot.to->words.reals : c->slot.to->declared) &&
+           (c->distinct > OWN_WORDS ||
+            (!is_label && 2 * c->distinct > (double)values && g->missing > values)) &&
+           3 * g->like[TALLY_LIKE_QUANTITY] > values - g->numbers;
+}
+
+/* The reason for dropping a column names its notation, if that is the cause. */
+static void explain(const tally_table_merger *m, const tally_merged_column *c)
+{
+    const tally_csv_gaps *g = &m->total.gaps[c->slot.column];
+    tally_column *to = c->slot.to;
+
+    if (c->has_quantities)
+        snprintf(to->why, sizeof to->why,
+                 "quantities in an unknown notation; write them as plain numbers");
+    else if (2 * g->like[TALLY_LIKE_NESTED] > m->total.rows - g->missing)
+        snprintf(to->why, sizeof to->why,
+                 "lists or objects that cannot be split into columns");
+}
+
 /* Drops a column that cannot be a feature, and says why.  One with many categories gets buckets.  So does one
  * whose names private hosts must not exchange, since they may identify rows: those of an optional field,
  * unique ones, and numbers that only the tests have made categories. */
@@ -227,6 +254,7 @@ tally_status tally_table_settle(tally_table_merger *m, bool *is_revised)
     for (tally_merged_column *c = m->column; c < end; c++) {
         if (c->slot.to->kind == TALLY_IGNORED) continue;
         TALLY_TRY(check_words(v, c));
+        c->has_quantities = has_quantities(m, c);
         if (c + 1 < end) judge(m, c);
     }
     *is_revised = v->drops_rows && require_columns(m);
@@ -234,6 +262,8 @@ tally_status tally_table_settle(tally_table_merger *m, bool *is_revised)
     if (tally_hosts_are_private()) TALLY_TRY(tally_table_exchange_values(m));
     for (const tally_merged_column *c = m->column; c < end; c++)
         if (tally_column_has_categories(c->slot.to)) TALLY_TRY(number_categories(m, c));
+    for (const tally_merged_column *c = m->column; c < end; c++)
+        if (c->slot.to->kind == TALLY_IGNORED) explain(m, c);
     TALLY_TRY(tally_settle_check_trainable(v));
     for (const tally_merged_column *c = m->column; c < end; c++)
         if (c->slot.to->kind == TALLY_NUMBER) TALLY_TRY(scale(m, c));

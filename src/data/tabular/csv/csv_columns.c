@@ -8,6 +8,7 @@
 #include "base/scalar.h"
 #include "base/text.h"
 #include "data/tabular/csv/identifiers.h"
+#include "data/tabular/csv/nested.h"
 #include "data/tabular/label_checks.h"
 
 #include <stdio.h>
@@ -113,6 +114,13 @@ bool tally_csv_is_text(size_t values, size_t words, size_t distinct)
                                   distinct <= MAX_LEVELS && 4 * distinct <= values);
 }
 
+bool tally_csv_has_durations(size_t values, size_t durations, size_t distinct)
+{
+    return durations > values / 2 &&
+           (durations >= values ||
+            !tally_csv_is_text(values, values - durations, distinct));
+}
+
 static tally_column_kind infer_kind(const tally_dialect *f, size_t k)
 {
     const tally_profile *p = &f->profile[k];
@@ -155,7 +163,13 @@ static tally_status describe_column(tally_column *c, const tally_csv *o,
     if (f->notation.exact && !why) listed = IN_NUMBERS;
     if (!listed && f->profile[k].type == TALLY_TYPE_CATEGORY && !f->profile[k].is_index)
         listed = IN_WORDS;
+    if (f->profile[k].is_split) why = TALLY_SPLIT_REASON;
     if (listed == UNLISTED && !why) why = tally_index_reason(f, k);
+    c->is_duration =
+        !f->notation.exact &&
+        tally_csv_has_durations(f->profile[k].values, f->profile[k].durations,
+                                f->profile[k].distinct);
+    if (!listed && c->is_duration) listed = IN_NUMBERS;
     c->kind = why                    ? TALLY_IGNORED
               : listed == IN_NUMBERS ? TALLY_NUMBER
               : listed == IN_WORDS   ? TALLY_CATEGORY
@@ -185,6 +199,7 @@ static tally_status describe_label(tally_schema *schema, const tally_csv *o,
     c->kind = o->target || o->regression == TALLY_REGRESSION_TRUE ? TALLY_NUMBER
                                                                   : TALLY_CATEGORY;
     c->declared = true;
+    c->is_duration = own->is_duration;
     c->by = 1;
     c->words = tally_csv_categories(o, true);
     c->words.reals = listed == IN_WORDS;
@@ -284,7 +299,8 @@ static bool has_column(const tally_dialect *f, const char *name, size_t k)
     const size_t own = f->columns - f->absent;
 
     return (k < own && strcmp(f->name[k], name) == 0) ||
-           (tally_column_names_find(&f->index, name, f->notation.exact, &k) && k < own);
+           (tally_column_names_find(&f->index, name, f->notation.exact, &k) &&
+            (k < own || f->profile[k].is_item));
 }
 
 tally_status tally_csv_add_absent(tally_row_reader *file, const tally_schema *schema,

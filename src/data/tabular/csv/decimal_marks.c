@@ -123,14 +123,15 @@ tally_status tally_decimal_marks_choose(tally_dialect *f, const tally_csv_slot *
         const tally_profile *p = &f->profile[s->cell];
 
         if (s->to->kind != TALLY_NUMBER) continue;
-        const char mark = (char)(has_comma_strings(p, s->to) ? ','
-                                 : given                     ? given
-                                                             : choose(f, s, schema, e));
+        const char mark = (char)(p->is_item                    ? '.'
+                                 : has_comma_strings(p, s->to) ? ','
+                                 : given                       ? given
+                                         : choose(f, s, schema, e));
         if (!mark && p->ambiguous) return refuse(f, s->cell, &p->example, p->line);
         f->profile[s->cell].awaits_mark =
             !mark && schema->separator && f->separator != ',';
         f->mark[s->cell] = (char)(mark ? mark : '.');
-        points += mark == '.';
+        points += mark == '.' && !p->is_item;
         commas += mark == ',' && !has_comma_strings(p, s->to);
         if (learns) s->to->mark = mark;
     }

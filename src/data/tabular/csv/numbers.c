@@ -15,7 +15,6 @@
 #include "data/unicode/unicode.h"
 #include "data/unicode/utf8.h"
 
-#include <stdio.h>
 #include <string.h>
 
 /* ---- plain numbers ---- */
@@ -227,33 +226,16 @@ bool tally_cell_quantity(const tally_cell *c, char mark, double *value,
            read_formatted(c, mark, value, unit);
 }
 
+bool tally_cell_is_missing_number(const tally_cell *c, const tally_notation *n)
+{
+    return tally_cell_is_missing(c, n) ||
+           (!n->exact && c->at[c->n - 1] > '9' &&
+            tally_cell_is_one_of(c, "inf+-inf+Inf+-Inf+Infinity+-Infinity+NaT"));
+}
+
 bool tally_cell_number(const tally_cell *c, char mark, double *value)
 {
     char unit[TALLY_UNIT_MOST];
 
     return tally_cell_quantity(c, mark, value, unit);
-}
-
-/* ---- other types ---- */
-
-bool tally_cell_converted(const tally_cell *c, double *value)
-{
-    static const double seconds_in[] = {86400, 3600, 60, 1};
-    char text[TALLY_WORD_MOST], part[4][24] = {"0"};
-    int start = 0, end = 0;
-
-    *value = tally_cell_is_one_of(c, "true+True+TRUE");
-    if (*value > 0 || tally_cell_is_one_of(c, "false+False+FALSE")) return true;
-    if (!tally_cell_text(c, text)) return false;
-    if (strstr(text, " day")) sscanf(text, "%20[-0-9] day%*[s, +]%n", part[0], &start);
-    sscanf(text + start, "%9[0-9]:%2[0-9]:%20[0-9.]%n", part[1], part[2], part[3],
-           &end);
-    if (!end || text[start + end]) return false;
-    for (size_t i = 0; i < 4; i++) {
-        double x;
-
-        if (tally_decimal(part[i], &x)) return false;
-        *value += x * seconds_in[i];
-    }
-    return true;
 }

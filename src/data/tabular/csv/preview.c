@@ -175,10 +175,12 @@ static void add_value(tally_profile *p, const tally_cell *c, size_t line,
     const bool bare = consists_of(c, '0', '9');
 
     if (p->values++ == 0) p->first = *c;
-    for (uint32_t i = 0; !point && !comma && i < c->n; i++)
+    for (uint32_t i = 0; !point && !comma && *c->at != '[' && *c->at != '{' && i < c->n;
+         i++)
         p->words += c->at[i] == ' ' || (unsigned char)c->at[i] >= 0xe0 ? 1 : 0.02;
     p->abbreviations |= c->n >= 2 && c->n <= 4 && consists_of(c, 'A', 'Z');
     if (!point && !comma) {
+        p->durations += tally_cell_duration(c, &x) != NULL;
         tally_date_profile_add(&p->dates, tally_date_traits(c, n->has_numeric_dates));
         return;
     }
@@ -217,7 +219,7 @@ tally_profile tally_preview_profile(const tally_preview *p, size_t first, size_t
     for (size_t i = first; i < p->count; i++) {
         const tally_cell cell = tally_preview_cell(p, i, column);
 
-        if (has_other_width(p, i) || tally_cell_is_missing(&cell, n)) continue;
+        if (has_other_width(p, i) || tally_cell_is_missing_number(&cell, n)) continue;
         hash[c.values] = XXH3_64bits(cell.at, cell.n);
         add_value(&c, &cell, p->line[i], n);
     }

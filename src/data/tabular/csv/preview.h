@@ -29,6 +29,7 @@ typedef struct tally_profile {
     size_t values, distinct;
     size_t numbers;        /* with either decimal mark */
     size_t points, commas; /* numbers that only this mark can read */
+    size_t durations;      /* or times of day; SIZE_MAX: the file declares that type */
     size_t whole;          /* integers without a unit */
     size_t bare, padded;   /* digits only; these with a leading zero and four digits */
     bool has_leading_zero; /* in digits of any length, such as 07 */
@@ -39,8 +40,9 @@ typedef struct tally_profile {
     tally_cell first;
     bool is_index; /* by the metadata of the file, like the next field */
     tally_declared_type type;
-    bool is_partition;  /* only an empty value is missing */
-    bool abbreviations; /* there is a value like EU or APAC */
+    bool is_split, is_item; /* see nested.h */
+    bool is_partition;      /* only an empty value is missing */
+    bool abbreviations;     /* there is a value like EU or APAC */
     char ambiguous;     /* the mark in a number like 1,234, which has two readings */
     tally_cell example; /* such a number */
     size_t line;        /* of the example */

@@ -19,7 +19,7 @@ static void print_real(double x, bool is_single, tally_strbuf *to)
     if (!text[strspn(text, "-0123456789")]) tally_strbuf_add_text(to, ".0");
 }
 
-/* An infinite number is missing in a file, and refused in a DataFrame. */
+/* An infinite number is missing, except among the categories of a DataFrame. */
 static tally_status print_cell(tally_csv_values *v, const tally_arrow_reader *a,
                                const tally_arrow_column *c, size_t row)
 {

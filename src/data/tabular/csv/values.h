@@ -12,6 +12,9 @@ enum {
     TALLY_CODE_WORDS = 4
 }; /* distinct words among numbers that are no longer typos */
 
+/* What a text that is neither a number nor a date may be. */
+enum { TALLY_LIKE_DURATION, TALLY_LIKE_QUANTITY, TALLY_LIKE_NESTED, TALLY_LIKENESSES };
+
 /* The cells of one column that gave no value, or that suggest another kind. */
 typedef struct tally_csv_gaps {
     size_t missing;
@@ -24,13 +27,14 @@ typedef struct tally_csv_gaps {
     size_t unconverted; /* times whose hour on the clock of training is uncertain */
 
     /* What the column has had in a training file. */
-    size_t numbers;           /* among categories */
-    tally_date_profile dates; /* among any kind; of dates also in other files */
-    size_t undated;           /* among dates; they also count as missing */
-    bool has_other_format;    /* one of those is no mere placeholder */
-    bool padded;              /* there is a value like 02134, */
-    bool abbreviations;       /* one like EU, */
-    bool has_na;              /* or an NA that was read as missing */
+    size_t numbers;                /* among categories */
+    size_t like[TALLY_LIKENESSES]; /* among any kind */
+    tally_date_profile dates;      /* among any kind; of dates also in other files */
+    size_t undated;                /* among dates; they also count as missing */
+    bool has_other_format;         /* one of those is no mere placeholder */
+    bool padded;                   /* there is a value like 02134, */
+    bool abbreviations;            /* one like EU, */
+    bool has_na;                   /* or an NA that was read as missing */
 } tally_csv_gaps;
 
 /* What becomes of the dates of a file if their order or their format is unknown. */
