@@ -10,4 +10,5 @@ unset MPIEXEC
 
 cd "$work" || exit 1
 TALLY_PYTHON=$python "$python" "$root/tests/python/typed_columns.py" "$TALLY" || fail "typed_columns.py"
+TALLY_PYTHON=$python "$python" "$root/tests/python/same_features.py" || fail "same_features.py"
 finish
