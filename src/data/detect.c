@@ -141,7 +141,8 @@ static tally_status detect_file(const char *path, tally_data_hint hint,
     *source = hint == TALLY_HINT_BYTES ? "text:file" : "csv:train";
     if (is_told || tally_name_is_of(path, tables)) return TALLY_OK;
     if (tally_name_is_of(path, ".npz")) return detect_archive(path, source);
-    TALLY_TRY(tally_stream_open(&stream, path, NULL));
+    /* Only the source knows its encoding, and checks it. */
+    TALLY_TRY(tally_stream_open(&stream, path, (tally_encoding){TALLY_UNDECLARED}));
     return detect_contents(&stream, source);
 }
 

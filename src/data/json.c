@@ -2,7 +2,9 @@
 
 #include "data/json.h"
 
+#include "base/allocation.h"
 #include "base/strbuf.h"
+#include "data/io/decoder.h"
 
 #include <ctype.h>
 
@@ -55,4 +57,18 @@ json_t *tally_json_parse(const char *text, size_t n, json_error_t *error)
         if (is_long_integer(text + i, length)) tally_strbuf_add_text(&copy, ".0");
     }
     return copy.failed ? NULL : json_loadb(copy.at, copy.n, JSON_ALLOW_NUL, error);
+}
+
+tally_status tally_json_read(const char *path, size_t flags, json_t **json)
+{
+    TALLY_SCOPED char *text = NULL;
+    json_error_t error;
+    size_t n;
+
+    *json = NULL;
+    TALLY_TRY(tally_text_file_read(path, 128 << 20, &text, &n));
+    *json = json_loadb(text, n, flags, &error);
+    return *json ? TALLY_OK
+                 : TALLY_FAIL(FORMAT, "%s:%d: invalid JSON: %s", path, error.line,
+                              error.text);
 }

@@ -3,6 +3,8 @@
 #ifndef TALLY_DATA_JSON_H
 #define TALLY_DATA_JSON_H
 
+#include "tally/status.h"
+
 #include <jansson.h>
 #include <stdbool.h>
 #include <string.h>
@@ -10,6 +12,9 @@
 /* json_loadb for a text that may have NUL in its strings, integers beyond 64 bits, which
  * become reals, and NaN and Infinity, which become null. */
 json_t *tally_json_parse(const char *text, size_t n, json_error_t *error);
+
+/* Reads a text file of at most 128 MiB, with the flags of json_loadb.  Returns TALLY_FILE, or TALLY_FORMAT with the line. */
+tally_status tally_json_read(const char *path, size_t flags, json_t **json);
 
 /* "" if the key is absent or is no string. */
 static inline const char *tally_json_text_at(const json_t *json, const char *key)

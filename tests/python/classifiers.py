@@ -204,7 +204,7 @@ def check_files():
     rows = [(text, label) for (text,), label in zip(samples, labels)]
     files = {"a.jsonl": "".join(json.dumps({"id": i, "body": a, "label": b}) + "\n" for i, (a, b) in enumerate(rows)).encode(),
              "b.tsv": "".join(f"a very good film: {a}\t{b}\n" for a, b in rows).encode(),
-             "c.csv": ("Reviews\r\n\r\nLabel;Text\r\n" + "".join(f"{b};{a} é\r\n" for a, b in rows)).encode("cp1252"),
+             "c.csv": ("Reviews\r\n\r\nLabel;Text\r\n" + "".join(f"{b};{a} é\r\n" for a, b in rows)).encode("utf-8-sig"),
              "d.csv": ("label,body\n" + "".join(f"{b},{a}\n" for a, b in rows) + "good,\n").encode("utf-16")}
     for (name, content), phrase in zip(files.items(), ("column body; label from column label; not used: id", "column 1",
                                                        "column Text", "dropped: 1 row")):

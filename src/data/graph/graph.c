@@ -76,6 +76,7 @@ static const tally_option options[] = {
         "columns of the edges with source and target, such as from+to; default: detected"),
     TALLY_OPTION(CHOICE, graph_options, edge_header, "auto", TALLY_HEADERS,
                  "whether the edges have a header line"),
+    TALLY_ENCODING_OPTION(graph_options, edges_encoding, "edges"),
     TALLY_OPTION(
         CHOICE, graph_options, unknown_nodes, "refuse", "refuse|skip",
         "what to do with edges whose source or target is no node; at most a tenth are skipped"),

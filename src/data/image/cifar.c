@@ -13,6 +13,7 @@
 #include "base/file.h"
 #include "base/status.h"
 #include "base/system/mapped_files.h"
+#include "data/io/decoder.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -84,7 +85,7 @@ static tally_status read_names(const char *path, size_t classes,
     char *text, *rest = NULL;
     size_t n;
 
-    TALLY_TRY(tally_file_read(path, TEXT_MOST, &text, &n));
+    TALLY_TRY(tally_text_file_read(path, TEXT_MOST, &text, &n));
     schema->name = calloc(classes, sizeof *schema->name);
     for (char *line = strtok_r(text, "\r\n", &rest);
          line && schema->name && schema->classes < classes;

@@ -88,7 +88,7 @@ static tally_status check_options(const array_options *o)
 
 static tally_status open_file(tally_stream *file, const char *path)
 {
-    TALLY_TRY(tally_stream_open(file, path, NULL));
+    TALLY_TRY(tally_stream_open(file, path, (tally_encoding){0}));
     return file->binary ? TALLY_OK
                         : TALLY_FAIL(FORMAT, "%s is not a .npy or .npz file", path);
 }

@@ -31,6 +31,7 @@
 
 typedef struct image_options {
     char *dir, *cache, *test, *validation, *labels, *label, *target;
+    char *encoding, *test_encoding, *validation_encoding;
     tally_sizes size;
     int fit, colour, scale, interpolation, crop_offset, alike;
     double crop;
@@ -78,6 +79,10 @@ static const tally_option options[] = {
                  "a folder of validation images"),
     TALLY_OPTION(CHOICE, image_options, alike, "auto", TALLY_SIMILAR_CHOICES,
                  "in a table, " TALLY_SIMILAR_HELP),
+    TALLY_ENCODING_OPTION(image_options, encoding, "the table of labels"),
+    TALLY_ENCODING_OPTION(image_options, test_encoding, "the table in test"),
+    TALLY_ENCODING_OPTION(image_options, validation_encoding,
+                          "the table in validation"),
     TALLY_END,
 };
 
@@ -175,8 +180,15 @@ static tally_folder_rules choose_rules(const tally_source *s,
         f->role == TALLY_FOLDER_TEST || f->role == TALLY_FOLDER_VALIDATION;
     const bool is_rule =
         strcmp(o->labels, "names") == 0 || strcmp(o->labels, "folders") == 0;
+    const tally_encoding encoding = tally_split_encoding(
+        !is_test                       ? TALLY_TRAIN
+        : f->role == TALLY_FOLDER_TEST ? TALLY_TEST
+                                       : TALLY_VALIDATE,
+        (const char *[]){o->dir, o->validation, o->test},
+        (const char *[]){o->encoding, o->validation_encoding, o->test_encoding});
 
-    return (tally_folder_rules){.schema = &p->schema,
+    return (tally_folder_rules){.encoding = encoding,
+                                .schema = &p->schema,
                                 .nested = o->nested,
                                 .alike = o->alike,
                                 .is_test = is_test,

@@ -230,7 +230,7 @@ static tally_status hash_settings(const tally_example_split *p,
     TALLY_SCOPED char *values = json_dumps(arguments, JSON_SORT_KEYS);
     const char *const texts[] = {
         text,       values,    z->format ? z->chat->name : NULL,
-        p->columns, p->ignore, q->encoding};
+        p->columns, p->ignore, q->encoding.name};
     const uint64_t numbers[] = {z->length,
                                 z->mask,
                                 z->divides_texts,
@@ -252,7 +252,7 @@ static tally_status hash_settings(const tally_example_split *p,
 
 tally_status tally_example_split_prepare(tally_example_split *p, tally_tokenizing *z)
 {
-    tally_store_input how = {"examples 2",   .bytes = 2 * p->input.bytes,
+    tally_store_input how = {"examples 3",   .bytes = 2 * p->input.bytes,
                              .build = build, .close_workspace = close_workspace,
                              .context = p,   .file = tally_input_file};
 
@@ -266,7 +266,7 @@ tally_status tally_example_split_prepare(tally_example_split *p, tally_tokenizin
     p->settings.example.alpaca_prompt = z->example.alpaca_prompt;
     if (p->input.files->count || p->input.is_large)
         TALLY_TRY(hash_settings(p, z, &how.settings));
-    TALLY_TRY(tally_input_divide(&p->input, &p->request));
+    TALLY_TRY(tally_input_divide(&p->input, &p->request, p->request.encoding));
     TALLY_TRY(tally_input_prepare(&p->input, how));
     return merge(p, z);
 }

@@ -48,8 +48,9 @@ static const tally_option options[] = {
                  "whether the file has a header line"),
     TALLY_OPTION(CHOICE, tally_labeled_text, separator, "auto", TALLY_SEPARATORS,
                  "field separator"),
-    TALLY_OPTION(TEXT, tally_labeled_text, encoding, NULL, NULL,
-                 "text encoding, such as windows-1251; default: UTF-8, or detected"),
+    TALLY_ENCODING_OPTION(tally_labeled_text, encoding, "train"),
+    TALLY_ENCODING_OPTION(tally_labeled_text, test_encoding, "test"),
+    TALLY_ENCODING_OPTION(tally_labeled_text, validation_encoding, "validation"),
     TALLY_OPTION(COUNT, tally_labeled_text, classes_most, "1000", "[2, 65536]",
                  "maximum number of distinct labels; more are an error"),
     TALLY_OPTION(CHOICE, tally_labeled_text, quotes, "auto", TALLY_QUOTES,
@@ -81,10 +82,10 @@ typedef struct texts {
 /* ---- files ---- */
 
 /* The test file of a contest has no label column, an empty one, or -1 in each row. */
-static bool is_unlabeled(texts *r, const char *path)
+static bool is_unlabeled(texts *r, tally_split split, const char *path)
 {
     const tally_labeled_text *o = r->source->options;
-    TALLY_SCOPED_ROW_READER file = {0};
+    TALLY_SCOPED_ROW_READER file = {.request.encoding = TALLY_SPLIT_ENCODING(o, split)};
     size_t at[3];
 
     if (tally_text_rows_open(&file, path, o, &r->schema, false) ||
@@ -108,8 +109,8 @@ static tally_status find_unlabeled(void *context, tally_strbuf *flags)
         for (size_t i = 0; i < r->files.of[split].count; i++)
             tally_strbuf_add(
                 flags,
-                &(char){
-                    (char)(!is_named && is_unlabeled(r, r->files.of[split].path[i]))},
+                &(char){(char)(!is_named &&
+                               is_unlabeled(r, split, r->files.of[split].path[i]))},
                 1);
     }
     return TALLY_OK;
@@ -139,6 +140,7 @@ static tally_status read_split(texts *r, tally_split split, tally_passage *skips
                             .tokens = &r->encoder.tokens,
                             .card = r->files.card,
                             .is_training = split == TALLY_TRAIN};
+    p->encoding = TALLY_SPLIT_ENCODING(p->options, split);
     TALLY_TRY(tally_input_open(&p->input, files));
     TALLY_TRY(tally_text_split_prepare(p, s, &r->schema, r->learns && p->is_training));
     *count = p->counts.rows;

@@ -321,7 +321,7 @@ static tally_status open_rows(tally_row_reader *r, const char *path,
                                     i < known->texts ? TALLY_NUMBER : TALLY_IGNORED};
     r->request =
         (tally_row_request){TALLY_ROWS_TEXTS,
-                            o->encoding,
+                            r->request.encoding,
                             o->header,
                             o->separator,
                             o->quotes,

@@ -8,14 +8,14 @@
 
 /* The options of the source labeled_text. */
 typedef struct tally_labeled_text {
-    char *train, *test, *validation, *text, *label, *target, *tokenizer, *encoding;
-    char *words, *missing;
+    char *train, *test, *validation, *text, *label, *target, *tokenizer;
+    char *words, *missing, *encoding, *test_encoding, *validation_encoding;
     uint64_t length, classes_most;
     int header, separator, quotes, alike;
     bool default_missing;
 } tally_labeled_text;
 
-/* tally_row_reader_open for a file that may have the columns of a schema. */
+/* tally_row_reader_open for a file that may have the columns of a schema.  The encoding is that of r. */
 tally_status tally_text_rows_open(tally_row_reader *r, const char *path,
                                   const tally_labeled_text *o, tally_text_schema *known,
                                   bool needs_labels);

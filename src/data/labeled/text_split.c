@@ -66,7 +66,8 @@ static tally_status probe_columns(void *context, tally_strbuf *out)
 {
     const tally_text_split *p = context;
     tally_unusable_rows unusable = {0};
-    TALLY_SCOPED_ROW_READER file = {.request.partitions = p->input.files->partitions,
+    TALLY_SCOPED_ROW_READER file = {.request.encoding = p->encoding,
+                                    .request.partitions = p->input.files->partitions,
                                     .unusable = &unusable};
     tally_text_schema schema = p->schema;
     column_choice choice;
@@ -190,6 +191,7 @@ static tally_status build(void *context, size_t unit, void **kept,
     w->encoder.truncated = 0;
     w->file.counts = (tally_row_counts){0};
     w->file.unusable = &s.counts.unusable;
+    w->file.request.encoding = p->encoding;
     w->file.request.partitions = p->input.files->partitions;
     for (size_t i = 0; i < range->files.count; i++)
         TALLY_TRY(tally_lines_correct_error(
@@ -216,7 +218,7 @@ static uint64_t hash_settings(const tally_text_split *p)
                                  o->text,
                                  o->label,
                                  o->target,
-                                 o->encoding,
+                                 p->encoding.name,
                                  o->words,
                                  o->missing,
                                  s->name[0],
@@ -251,7 +253,7 @@ static tally_status prepare(tally_text_split *p, tally_source *s,
     p->counts = (tally_text_counts){0};
     p->hash = 0;
     TALLY_TRY(tally_input_prepare(
-        &p->input, (tally_store_input){"labeled texts 1", hash_settings(p),
+        &p->input, (tally_store_input){"labeled texts 2", hash_settings(p),
                                        .bytes = 2 * p->input.bytes, .build = build,
                                        .close_workspace = close_workspace, .context = p,
                                        .file = tally_input_file}));
@@ -271,8 +273,8 @@ tally_status tally_text_split_prepare(tally_text_split *p, tally_source *s,
         TALLY_TRY(tally_text_adopt_columns(s, schema, choice.at));
         p->schema = *schema;
     }
-    TALLY_TRY(tally_input_divide(
-        &p->input, &(tally_row_request){TALLY_ROWS_TEXTS, p->options->encoding}));
+    TALLY_TRY(tally_input_divide(&p->input, &(tally_row_request){TALLY_ROWS_TEXTS},
+                                 p->encoding));
     /* A resumed run reads its labels as it first did, and so finds its blocks in the cache. */
     if (choice.n && !learns && schema->target.kind == TALLY_CATEGORY &&
         !schema->has_aliases && tally_recorded_unit_bytes(s->schema, &p->input)) {

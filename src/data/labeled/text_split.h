@@ -27,6 +27,7 @@ typedef struct tally_text_split {
     const tally_tokens *tokens;
     const json_t *card;
     bool is_training;
+    tally_encoding encoding;
 
     tally_text_schema schema; /* with which each unit starts; it owns nothing */
     tally_text_counts counts;

@@ -100,9 +100,11 @@ static bool is_empty(const char *path, off_t size)
 
     TALLY_SCOPED_STREAM s = {0};
 
-    return size == 0 || (size <= HEADER_BYTES_MAX && tally_name_is_compressed(path) &&
-                         tally_stream_open_raw(&s, path, NULL) == TALLY_OK && s.ended &&
-                         s.used == 0);
+    return size == 0 ||
+           (size <= HEADER_BYTES_MAX && tally_name_is_compressed(path) &&
+            tally_stream_open(&s, path, (tally_encoding){.any_bytes = true}) ==
+                TALLY_OK &&
+            s.ended && s.used == 0);
 }
 
 /* Spark writes _SUCCESS when all parts are complete.  Only a text has 0 bytes if it has no rows. */

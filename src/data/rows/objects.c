@@ -31,7 +31,7 @@ static tally_status skip_separators(tally_objects *r, int *c)
     for (int third = -1;; r->at++) {
         TALLY_TRY(peek(r, 2, &third));
         TALLY_TRY(peek(r, 0, c));
-        if (third >= 0 && memcmp(r->stream->at + r->at, "\xef\xbb\xbf", 3) == 0)
+        if (third >= 0 && tally_mark_length(r->stream->at + r->at, 3))
             r->at += 2;
         else if (*c == '\n')
             r->newlines++;
@@ -138,15 +138,12 @@ static tally_status parse_next(tally_objects *r, json_t **record, bool *is_bad_l
 
     if (has_failed) json_object_clear(r->spellings);
     r->text = (tally_passage){text, n};
-    *is_bad_line = has_failed && json_error_code(&error) != json_error_invalid_utf8;
+    *is_bad_line = has_failed;
     if (has_failed)
         return TALLY_FAIL(
-            FORMAT, "%s:%zu: invalid JSON: %s%s", s->name,
+            FORMAT, "%s:%zu: invalid JSON: %s", s->name,
             r->line + (r->in_array && error.line > 0 ? (size_t)error.line - 1 : 0),
-            error.text,
-            json_error_code(&error) == json_error_invalid_utf8
-                ? "; if the file is not UTF-8, name its encoding, as in --data.encoding windows-1252"
-                : "");
+            error.text);
     for (const char *p = text; (p = memchr(p, '\n', n - (size_t)(p - text))); p++)
         r->newlines++;
     r->at += n;

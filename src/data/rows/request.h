@@ -3,6 +3,7 @@
 #ifndef TALLY_DATA_ROWS_REQUEST_H
 #define TALLY_DATA_ROWS_REQUEST_H
 
+#include "data/io/decoder.h"
 #include "data/schema.h"
 
 /* The choices of the options; auto comes first and means detection. */
@@ -21,7 +22,7 @@ typedef enum tally_row_content {
 /* Pointers are borrowed, and may be NULL. */
 typedef struct tally_row_request {
     tally_row_content content;
-    const char *encoding;
+    tally_encoding encoding;
     int header, separator, quotes; /* the options */
     tally_notation notation;
     const char *label, *text;    /* a column's name or number */

@@ -28,6 +28,8 @@ static const tally_option options[] = {
     TALLY_OPTION(
         CHOICE, tally_libsvm, regression, "auto", "auto|true|false",
         "labels are numbers to predict instead of classes; auto: if one is no integer"),
+    TALLY_ENCODING_OPTION(tally_libsvm, encoding, "train"),
+    TALLY_ENCODING_OPTION(tally_libsvm, test_encoding, "test"),
     TALLY_END,
 };
 

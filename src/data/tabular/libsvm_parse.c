@@ -12,6 +12,7 @@
 #include "data/tabular/libsvm_parse.h"
 
 #include "data/io/decimal.h"
+#include "data/io/decoder.h"
 
 #include <string.h>
 
@@ -166,7 +167,7 @@ tally_status tally_libsvm_parse(tally_libsvm_parser *in, tally_passage text,
     const uint8_t *next = (const uint8_t *)text.at, *end = next + text.n;
     cursor c = {.in = in};
 
-    if (in->line == 0 && text.n >= 3 && memcmp(next, "\xef\xbb\xbf", 3) == 0) next += 3;
+    if (in->line == 0) next += tally_mark_length(next, text.n);
     while (next < end) {
         c.first = c.p = next;
         c.end = find_line_end(next, end);

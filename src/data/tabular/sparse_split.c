@@ -75,9 +75,10 @@ static tally_status parse_range(const tally_sparse_split *p,
     parser->line = 0;
     parser->name = p->text.at ? piped : path;
     if (p->text.at) return tally_libsvm_parse(parser, p->text, true, &done);
-    TALLY_TRY(range->kind == TALLY_BYTE_RANGE
-                  ? tally_stream_open_range(&s, path, range->first, range->end)
-                  : tally_stream_open(&s, path, NULL));
+    TALLY_TRY(
+        range->kind == TALLY_BYTE_RANGE
+            ? tally_stream_open_range(&s, path, range->first, range->end, p->encoding)
+            : tally_stream_open(&s, path, p->encoding));
     TALLY_TRY(tally_stream_expect_table(&s));
     for (;;) {
         TALLY_TRY(
@@ -135,10 +136,12 @@ tally_status tally_sparse_split_prepare(tally_sparse_split *p)
     tally_sparse_counts *c = &p->counts, own = {0};
     TALLY_SCOPED_GATHERED hosts = {0};
 
-    TALLY_TRY(tally_input_divide(&p->input, NULL));
+    TALLY_TRY(tally_input_divide(&p->input, NULL, p->encoding));
     TALLY_TRY(tally_input_prepare(
         &p->input,
-        (tally_store_input){"sparse rows 2", p->max_classes << 8 | sizeof(tally_real),
+        (tally_store_input){"sparse rows 3",
+                            tally_hash_texts(p->max_classes << 8 | sizeof(tally_real),
+                                             &p->encoding.name, 1),
                             .build = build, .context = p, .file = tally_input_file}));
     const tally_store_index *index = tally_store_index_of(p->input.store);
 
@@ -202,7 +205,7 @@ tally_status tally_sparse_split_hash_text(const tally_sparse_split *p, uint64_t 
     for (size_t i = 0; !p->text.at && i < p->input.files->count; i++) {
         TALLY_SCOPED_STREAM s = {0};
 
-        TALLY_TRY(tally_stream_open(&s, p->input.files->path[i], NULL));
+        TALLY_TRY(tally_stream_open(&s, p->input.files->path[i], p->encoding));
         tally_stream_seed(&s, *hash);
         while (!s.ended)
             TALLY_TRY(tally_stream_move(&s, s.used));

@@ -21,6 +21,7 @@ typedef struct tally_sparse_counts {
 typedef struct tally_sparse_split {
     tally_input input;  /* open */
     tally_passage text; /* of standard input */
+    tally_encoding encoding;
     size_t max_classes; /* 0: labels are ignored */
 
     tally_sparse_counts counts;

@@ -304,15 +304,18 @@ static tally_status read_splits(tally_source *s, tally_passage piped)
 {
     const tally_libsvm *o = s->options;
     table *t = s->inner;
-    const char *const paths[] = {o->train, NULL, o->test};
+    const char *const paths[] = {o->train, NULL, o->test}, *const encodings[] = {
+                                                               o->encoding, NULL,
+                                                               o->test_encoding};
 
     TALLY_TRY(tally_parts_find(&t->files, paths, TALLY_LIBSVM_EXTENSIONS " .txt"));
     for (tally_split i = 0; i < 3; i++) {
         tally_sparse_split *p = &t->of[i];
 
+        p->encoding = tally_split_encoding(i, paths, encodings);
         TALLY_TRY(tally_input_open(&p->input, &t->files.of[i]));
         if (p->input.is_transient && !piped.at) {
-            TALLY_TRY(tally_stream_open(&t->piped, "-", NULL));
+            TALLY_TRY(tally_stream_open(&t->piped, "-", p->encoding));
             TALLY_TRY(tally_stream_expect_table(&t->piped));
             TALLY_TRY(tally_stream_whole(&t->piped));
             piped = (tally_passage){t->piped.at, t->piped.used};

@@ -12,7 +12,8 @@
 
 typedef struct tally_libsvm {
     char *train, *test; /* files; test may be NULL: then there are no test rows */
-    uint64_t features;  /* 0: as many as the training file has */
+    char *encoding, *test_encoding;
+    uint64_t features; /* 0: as many as the training file has */
     uint64_t classes_most;
     bool zero_based;
     int scale; /* a tally_table_scale */

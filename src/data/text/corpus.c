@@ -10,8 +10,6 @@
 
 #include "tally/source.h"
 
-#include "data/text/characters.h"
-
 #include <string.h>
 
 enum { VOCABULARY = 1024 }; /* the default size */
@@ -34,21 +32,27 @@ size_t tally_normalize_newlines(char *text, size_t n)
     return (size_t)(to - text);
 }
 
-tally_status tally_corpus_open_file(tally_stream *s, const char *path,
-                                    const tally_text *o)
+tally_encoding tally_corpus_encoding(const tally_text *o, tally_split split)
 {
-    bool any_bytes = o->tokens == TALLY_BY_BYTES;
+    tally_encoding e =
+        tally_split_encoding(split, (const char *[]){o->file, NULL, o->test},
+                             (const char *[]){o->encoding, NULL, o->test_encoding});
 
-    TALLY_TRY(
-        (any_bytes ? tally_stream_open_raw : tally_stream_open)(s, path, o->encoding));
-    if (s->binary && !any_bytes) return tally_file_type_refuse(s->type, path, "text");
-    return TALLY_OK;
+    e.any_bytes = o->tokens == TALLY_BY_BYTES;
+    return e;
 }
 
-static tally_status read_file(tally_stream *s, const char *path, const tally_text *o,
+tally_status tally_corpus_open_file(tally_stream *s, const char *path, tally_encoding e)
+{
+    TALLY_TRY(tally_stream_open(s, path, e));
+    return s->binary && !e.any_bytes ? tally_file_type_refuse(s->type, path, "text")
+                                     : TALLY_OK;
+}
+
+static tally_status read_file(tally_stream *s, const char *path, tally_encoding e,
                               tally_passage *text)
 {
-    TALLY_TRY(tally_corpus_open_file(s, path, o));
+    TALLY_TRY(tally_corpus_open_file(s, path, e));
     TALLY_TRY(tally_stream_whole(s));
     char *at = s->at + s->skip;
     *text = (tally_passage){at, tally_normalize_newlines(at, s->used - s->skip)};
@@ -82,19 +86,6 @@ static void split_text(const tally_text *o, tally_passage text, tally_passage ot
     part[TALLY_TRAIN] = (tally_passage){text.at, train};
     part[TALLY_VALIDATE] = (tally_passage){text.at + train, test - train};
     part[TALLY_TEST] = o->test ? other : (tally_passage){text.at + test, text.n - test};
-}
-
-static size_t count_invalid(tally_passage text)
-{
-    const char *p = text.at, *end = p + text.n;
-    size_t count = 0;
-    uint32_t code;
-
-    while (p < end) {
-        p += tally_character_next(p, end, &code);
-        count += code >= TALLY_BROKEN;
-    }
-    return count;
 }
 
 /* ---- tokens ---- */
@@ -137,7 +128,6 @@ tally_status tally_corpus_append(tally_corpus *c, tally_encoder *e, const char *
 
     c->width = width_of(t);
     c->bytes += text.n;
-    c->broken += count_invalid(text);
     if (t->adds_bos && text.n && is_first) append_tokens(c, &t->bos, 1);
     TALLY_TRY(tally_encoder_run(e, name, text, is_first,
                                 (tally_token_sink){append_tokens, c}));
@@ -164,8 +154,10 @@ tally_status tally_corpus_read(tally_corpus *c, const tally_text *o, const char 
     bool same = o->test && strcmp(o->file, o->test) == 0;
     tally_passage text = {0}, other = {0}, part[3];
 
-    TALLY_TRY(read_file(&file, o->file, o, &text));
-    if (o->test && !same) TALLY_TRY(read_file(&test_file, o->test, o, &other));
+    TALLY_TRY(read_file(&file, o->file, tally_corpus_encoding(o, TALLY_TRAIN), &text));
+    if (o->test && !same)
+        TALLY_TRY(read_file(&test_file, o->test, tally_corpus_encoding(o, TALLY_TEST),
+                            &other));
     split_text(o, text, same ? text : other, part);
     TALLY_TRY(tally_corpus_find_tokens(&c->tokens, o, schema, part));
     return encode(c, o, part);

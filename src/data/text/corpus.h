@@ -15,10 +15,10 @@ typedef struct tally_corpus {
     tally_tokens tokens; /* the vocabulary */
     tally_span part[3];  /* token ranges, by tally_split */
     size_t bytes;        /* length of the text */
-    size_t broken;       /* bytes that are not UTF-8 */
-    tally_strbuf ids;    /* of all splits */
-    size_t width;        /* of each, in bytes */
-    uint32_t largest;    /* token in the text */
+
+    tally_strbuf ids; /* of all splits */
+    size_t width;     /* of each, in bytes */
+    uint32_t largest; /* token in the text */
 } tally_corpus;
 
 /* Reads and tokenizes the files in the options, with the vocabulary of the schema if
@@ -32,8 +32,9 @@ void tally_corpus_close(tally_corpus *c);
 
 /* ---- its steps, for a text that is read in parts ---- */
 
+tally_encoding tally_corpus_encoding(const tally_text *o, tally_split split);
 tally_status tally_corpus_open_file(tally_stream *s, const char *path,
-                                    const tally_text *o);
+                                    tally_encoding e);
 
 /* \r\n and \r become \n; returns the new length. */
 size_t tally_normalize_newlines(char *text, size_t n);

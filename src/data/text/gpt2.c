@@ -13,6 +13,7 @@
 
 #include "base/allocation.h"
 #include "base/file.h"
+#include "data/io/decoder.h"
 #include "data/text/alphabet.h"
 #include "data/text/lexicon.h"
 
@@ -165,8 +166,8 @@ tally_status tally_gpt2_read(tally_tokens *t, const char *folder)
 
     TALLY_TRY(tally_path(words, "%s/vocab.json", folder));
     TALLY_TRY(tally_path(pairs, "%s/merges.txt", folder));
-    TALLY_TRY(tally_file_read(words, file_most, &vocabulary, &files[0].n));
-    TALLY_TRY(tally_file_read(pairs, file_most, &list, &files[1].n));
+    TALLY_TRY(tally_text_file_read(words, file_most, &vocabulary, &files[0].n));
+    TALLY_TRY(tally_text_file_read(pairs, file_most, &list, &files[1].n));
     files[0].at = vocabulary;
     files[1].at = list;
     return tally_gpt2_parse(t, names, files);

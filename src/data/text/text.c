@@ -37,8 +37,8 @@ static const tally_option options[] = {
                  "sequence length in tokens; 0: the model's context length, or 64"),
     TALLY_OPTION(COUNT, tally_text, stride, "0", "[0, 1000000]",
                  "tokens between the starts of training sequences; 0: length"),
-    TALLY_OPTION(TEXT, tally_text, encoding, NULL, NULL,
-                 "text encoding, such as windows-1252; default: UTF-8, or detected"),
+    TALLY_ENCODING_OPTION(tally_text, encoding, "file"),
+    TALLY_ENCODING_OPTION(tally_text, test_encoding, "test"),
     TALLY_END,
 };
 
@@ -69,7 +69,7 @@ static tally_status build_whole(void *context, size_t unit, void **workspace,
     TALLY_SCOPED char *schema = tally_tokens_print(&c.tokens);
     const tally_passage ids = tally_strbuf_text(&c.ids);
     summary s = {.of[0].bytes = c.bytes,
-                 .of[0].broken = c.broken,
+
                  .classes = tally_tokens_classes(&c.tokens)};
 
     if (!schema) return TALLY_FAIL(MEMORY, "no memory for the vocabulary");
@@ -91,13 +91,14 @@ static tally_status read_whole(tally_source *s)
     text *t = s->inner;
     const tally_text *o = s->options;
     tally_input *in = &t->of[TALLY_TRAIN].input;
-    const char *const texts[] = {t->schema, o->bpe, o->pretrained, o->encoding};
+    const char *const texts[] = {t->schema, o->bpe, o->pretrained, o->encoding,
+                                 o->test_encoding};
     const uint64_t numbers[] = {in->stamp,       t->of[TALLY_TEST].input.stamp,
                                 o->test != NULL, (uint64_t)o->tokens,
                                 o->vocabulary,   o->length,
                                 o->stride,       (uint64_t)(o->validate * 0x1p53)};
     const uint64_t settings =
-        tally_hash_texts(XXH3_64bits(numbers, sizeof numbers), texts, 4);
+        tally_hash_texts(XXH3_64bits(numbers, sizeof numbers), texts, 5);
     uint64_t first = 0;
 
     if (tally_group_get()->local)
@@ -207,8 +208,6 @@ static void summarize(tally_source *s)
         of[0].counts.tokens + of[1].counts.tokens + of[2].counts.tokens;
     const size_t bytes = of[0].counts.bytes + of[1].counts.bytes + of[2].counts.bytes;
     const size_t copies = o->test && strcmp(o->file, o->test) == 0 ? 2 : 1;
-    const size_t broken =
-        (of[0].counts.broken + of[1].counts.broken + of[2].counts.broken) / copies;
     const size_t rest =
         o->test ? of[TALLY_TEST].counts.tokens - s->test_count * s->features - 1 : 0;
     size_t used = 0;
@@ -226,11 +225,6 @@ static void summarize(tally_source *s)
                           "; left out: %zu token%s at the end of the test file, less "
                           "than a sequence",
                           rest, tally_text_plural(rest));
-    if (broken)
-        tally_text_append(s->note, sizeof s->note, &used,
-                          "; %zu %s not UTF-8 and kept unchanged; name the encoding, "
-                          "as in --data.encoding windows-1252",
-                          broken, broken == 1 ? "byte is" : "bytes are");
 }
 
 static tally_status open(tally_source *s)

@@ -14,7 +14,7 @@
 enum { TALLY_TEXT_LENGTH = 64, TALLY_EXAMPLE_LENGTH = 1024 };
 
 typedef struct tally_text {
-    char *file, *test, *bpe, *pretrained, *encoding;
+    char *file, *test, *bpe, *pretrained, *encoding, *test_encoding;
     int tokens; /* a tally_token_kind */
     uint64_t vocabulary, length, stride;
     double validate;

@@ -82,12 +82,13 @@ static void group_files(tally_input *in, uint64_t min_bytes)
     }
 }
 
-tally_status tally_input_divide(tally_input *in, const tally_row_request *q)
+tally_status tally_input_divide(tally_input *in, const tally_row_request *q,
+                                tally_encoding e)
 {
-    const char *const settings[] = {q ? "rows" : "lines", q ? q->encoding : NULL};
+    const char *const settings[] = {q ? "rows" : "lines", e.name};
     TALLY_SCOPED_ARROW_READER arrow = {0};
-    tally_division d = {in->file, in->files->count, in->unit_bytes, in->groups_files, q,
-                        &arrow};
+    tally_division d = {in->file, in->files->count, in->unit_bytes, in->groups_files,
+                        q,        &arrow,           .encoding = e};
 
     if (in->is_large && !(q && in->files->are_documents))
         return tally_group_once(
@@ -152,7 +153,8 @@ tally_status tally_range_open_rows(tally_row_reader *r, const char *path,
     if (!range || range->kind != TALLY_BYTE_RANGE)
         return tally_row_reader_open(r, path);
     tally_row_reader_close(r);
-    TALLY_TRY(tally_stream_open_range(&r->stream, path, range->first, range->end));
+    TALLY_TRY(tally_stream_open_range(&r->stream, path, range->first, range->end,
+                                      r->request.encoding));
     r->stream.type.kind = TALLY_FILE_DOCUMENT;
     *has_rows = r->stream.size > strspn(r->stream.at, " \t\r\n");
     return *has_rows ? tally_row_reader_open(r, NULL) : TALLY_OK;

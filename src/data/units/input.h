@@ -29,7 +29,8 @@ uint64_t tally_input_key(const tally_input *in, uint64_t settings);
 
 /* Finds the ranges of files of rows, of which small input has one.  q NULL: any line is a row,
  * and small input is divided too.  Collective. */
-tally_status tally_input_divide(tally_input *in, const tally_row_request *q);
+tally_status tally_input_divide(tally_input *in, const tally_row_request *q,
+                                tally_encoding e);
 
 /* Replaces in->store by one with the ranges as its units.  Collective. */
 tally_status tally_input_prepare(tally_input *in, tally_store_input how);

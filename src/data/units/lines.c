@@ -73,7 +73,8 @@ tally_status tally_lines_correct_error(const tally_input *in, size_t unit,
         range->kind != TALLY_BYTE_RANGE)
         return status;
     TALLY_TRY(tally_stream_open_range(&s, in->files->path[range->files.first], 0,
-                                      range->first));
+                                      range->first,
+                                      (tally_encoding){.any_bytes = true}));
     while (s.used) {
         before += count_newlines(s.at, s.used);
         TALLY_TRY(tally_stream_move(&s, s.used));

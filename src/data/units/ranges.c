@@ -95,7 +95,7 @@ static tally_status examine_table(const tally_division *d, tally_file_range *r)
         TALLY_SCOPED_STREAM s = {0};
         __attribute__((cleanup(tally_matrix_close))) tally_matrix a = {0};
 
-        TALLY_TRY(tally_stream_open(&s, path, NULL));
+        TALLY_TRY(tally_stream_open(&s, path, d->encoding));
         TALLY_TRY(tally_matrix_open(&a, &s, TALLY_PART_TRAIN));
         r->kind = TALLY_ARRAY_ROWS;
         r->end = a.rows;
@@ -106,7 +106,7 @@ static tally_status examine_table(const tally_division *d, tally_file_range *r)
     const bool is_json = tally_name_ends_in(path, ".jsonl .ndjson .json");
 
     if (kind > TALLY_FILE_DOCUMENT || d->keeps_text_whole ||
-        (d->request && d->request->encoding) || is_utf16 || lacks_line_feeds ||
+        tally_encoding_converts(d->encoding) || is_utf16 || lacks_line_feeds ||
         (is_json ? *head != '{' : kind != TALLY_FILE_TEXT))
         return TALLY_OK;
     r->kind = is_json ? TALLY_BYTE_RANGE : TALLY_DELIMITED_LINES;
@@ -138,8 +138,7 @@ static tally_status examine_lines(const tally_division *d, tally_file_range *r)
 {
     TALLY_SCOPED_STREAM s = {0};
 
-    TALLY_TRY(tally_stream_open(&s, d->file[r->files.first].path,
-                                d->request ? d->request->encoding : NULL));
+    TALLY_TRY(tally_stream_open(&s, d->file[r->files.first].path, d->encoding));
     if (s.size &&
         (d->request ? has_one_object_per_line(&s) : s.type.kind == TALLY_FILE_TEXT)) {
         r->kind = TALLY_BYTE_RANGE;

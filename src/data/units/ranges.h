@@ -33,6 +33,7 @@ typedef struct tally_division {
     /* arrow: borrowed, to list row groups; NULL: they stay together. */
     tally_arrow_reader *arrow;
     bool is_table, keeps_text_whole; /* the second applies to tables */
+    tally_encoding encoding;
 } tally_division;
 
 /* Appends the ranges of all files. */

@@ -26,7 +26,8 @@ static tally_status probe(void *context, tally_strbuf *out)
         TALLY_SCOPED_STREAM s = {0};
 
         if (strcmp(paths[i], "-") != 0)
-            TALLY_TRY(tally_corpus_open_file(&s, paths[i], o));
+            TALLY_TRY(tally_corpus_open_file(
+                &s, paths[i], tally_corpus_encoding(o, i ? TALLY_TEST : TALLY_TRAIN)));
         is_plain = s.size > 0;
     }
     tally_strbuf_add(out, &is_plain, sizeof is_plain);
@@ -39,7 +40,7 @@ tally_status tally_text_is_plain(tally_source *s, bool *is_plain)
     const tally_text *o = s->options;
     const uint64_t settings =
         tally_hash_texts(of[TALLY_TEST].input.stamp + (uint64_t)o->tokens,
-                         &(const char *){o->encoding}, 1);
+                         (const char *[]){o->encoding, o->test_encoding}, 2);
     TALLY_SCOPED_STRBUF answer = {0};
 
     TALLY_TRY(tally_group_once("plain text 1", TALLY_PER_HOST,
@@ -61,6 +62,21 @@ static size_t find_cut(const char *text, size_t n)
     return tally_min(n, 4);
 }
 
+/* Only a reading from the start knows the line of an invalid byte. */
+static tally_status check_part(const char *path, tally_encoding e, tally_passage text)
+{
+    TALLY_SCOPED_STREAM s = {0};
+    tally_text_decoder d = {path, e};
+
+    if (tally_encoding_is_undeclared(e) ||
+        !tally_text_decoder_check(&d, text.at, text.n, true))
+        return TALLY_OK;
+    TALLY_TRY(tally_stream_open(&s, path, e));
+    while (!s.ended)
+        TALLY_TRY(tally_stream_move(&s, s.used));
+    return TALLY_FAIL(FILE, "%s has changed while it was read", path);
+}
+
 static tally_status read_part(const tally_text_part *p, uint64_t first, uint64_t end,
                               tally_strbuf *buffer, tally_passage *text)
 {
@@ -70,9 +86,7 @@ static tally_status read_part(const tally_text_part *p, uint64_t first, uint64_t
 
     TALLY_TRY(tally_strbuf_status(buffer));
     TALLY_TRY(tally_read_at(file->path, first, at, n));
-    const size_t from = first                                 ? find_cut(at, n)
-                        : strncmp(at, "\xef\xbb\xbf", 3) == 0 ? 3
-                                                              : 0;
+    const size_t from = first ? find_cut(at, n) : tally_mark_length(at, n);
     const size_t to =
         tally_max(from, end - first + find_cut(at + (end - first), n - (end - first)));
 
@@ -83,6 +97,8 @@ static tally_status read_part(const tally_text_part *p, uint64_t first, uint64_t
             return TALLY_FAIL(
                 FORMAT, "%s has binary data after byte %" PRIu64 ", expected text",
                 file->path, first + i);
+    TALLY_TRY(
+        check_part(file->path, p->encoding, (tally_passage){at + from, to - from}));
     *text = (tally_passage){at + from, tally_normalize_newlines(at + from, to - from)};
     return TALLY_OK;
 }
@@ -108,7 +124,7 @@ static tally_status build(void *context, size_t unit, void **kept,
     TALLY_TRY(read_part(p, range->first, range->end, &buffer, &text));
     TALLY_TRY(tally_corpus_append(&c, encoder, p->windows->input.file->path, text,
                                   unit == 0));
-    tally_window_counts counts = {.bytes = c.bytes, .broken = c.broken};
+    tally_window_counts counts = {.bytes = c.bytes};
 
     TALLY_TRY(tally_windows_write(p->windows, p->tokens,
                                   (tally_block_array){c.ids.at, c.ids.n}, c.width, to,
@@ -237,7 +253,8 @@ tally_status tally_large_text_prepare(tally_large_text *t, tally_source *s,
     /* The end of each part, less than a sample, is left out. */
     unit_bytes = tally_max(unit_bytes, 1024 * of->length);
     for (size_t i = 0; i < 3; i++) {
-        t->of[i] = (tally_text_part){o, &t->tokens, &of[i]};
+        t->of[i] = (tally_text_part){o, &t->tokens, &of[i],
+                                     tally_corpus_encoding(o, (tally_split)i)};
         tally_ranges_add(&of[i].input.ranges,
                          (tally_file_range){TALLY_BYTE_RANGE, .files.count = 1,
                                             .first = first[i], .end = end[i]},
@@ -248,9 +265,10 @@ tally_status tally_large_text_prepare(tally_large_text *t, tally_source *s,
     for (tally_split i = 0; i < 3; i++)
         TALLY_TRY(tally_windows_prepare(
             s, i,
-            (tally_store_input){"text 1", settings + first[i],
-                                .bytes = of[i].input.bytes, .build = build,
-                                .close_workspace = close_encoder,
-                                .context = &t->of[i]}));
+            (tally_store_input){
+                "text 2",
+                tally_hash_texts(settings + first[i], &t->of[i].encoding.name, 1),
+                .bytes = of[i].input.bytes, .build = build,
+                .close_workspace = close_encoder, .context = &t->of[i]}));
     return TALLY_OK;
 }

@@ -10,6 +10,7 @@ typedef struct tally_text_part {
     const tally_text *options;
     const tally_tokens *tokens;
     tally_windows *windows;
+    tally_encoding encoding;
 } tally_text_part;
 
 /* A zeroed struct is empty.  It does not move. */

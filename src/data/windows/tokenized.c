@@ -217,7 +217,7 @@ static tally_status read_split(tally_source *s, tally_split split, uint64_t unit
     if (files->count) settings += ((const tally_token_file *)p->layouts.at)->width << 8;
     TALLY_TRY(tally_windows_prepare(
         s, split,
-        (tally_store_input){"token files 1", settings + (uint64_t)o->dtype,
+        (tally_store_input){"token files 2", settings + (uint64_t)o->dtype,
                             .build = build, .context = p, .file = find_file}));
     const char *name = files->count == 1 ? *files->path : o->train;
 

@@ -70,7 +70,7 @@ void tally_window_counts_add(tally_window_counts *c, const tally_window_counts *
     c->label_bytes += more->label_bytes;
     c->largest = tally_max(c->largest, more->largest);
     c->bytes += more->bytes;
-    c->broken += more->broken;
+
     c->hash =
         XXH3_64bits_withSeed(&more->hash, sizeof more->hash, c->hash + c->samples);
 }

@@ -14,8 +14,8 @@
 typedef struct tally_window_counts {
     uint64_t tokens, samples, hash;
     uint64_t labels, label_bytes;
-    uint64_t largest;       /* token */
-    uint64_t bytes, broken; /* of text; those that are not UTF-8 */
+    uint64_t largest; /* token */
+    uint64_t bytes;   /* of text */
 } tally_window_counts;
 
 /* Adds the counts of the tokens that follow, and continues the hash. */

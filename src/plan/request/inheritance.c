@@ -188,8 +188,7 @@ static tally_status inherit_data(settings *s, const json_t *description)
              !splits_alike ? ""
              : is_graph    ? " validate test seed per_class"
                            : " validate",
-             reads_alike ? " encoding header separator quotes point columns ignore"
-                         : "",
+             reads_alike ? " header separator quotes point columns ignore" : "",
              !before || before == now ? " length" : "",
              is_pair_loss(s->resolved->loss) ? "" : " mask");
     return tally_settings_add_keys(s, tally_settings_winner(s, "data"),

@@ -29,7 +29,7 @@
 #define COMPANION_KEYS "labels edges split"
 /* They say how texts and images are read, and not which of them are scored. */
 static const char format_keys[] =
-    "encoding separator quotes columns ignore text label target dtype nested coarse";
+    "separator quotes columns ignore text label target dtype nested coarse";
 
 static tally_substring whole(const char *text)
 {
@@ -260,6 +260,8 @@ static bool keeps(const settings *s, const char *key, char value[TALLY_PATH_MOST
          rebase(value, parent_of(earlier), parent_of(path), status));
 
     if (s->resume.is_resumed) return true;
+    /* A file with the name of one that is gone may have been saved again. */
+    if (strstr(key, "encoding")) return !starts_run(s) && exists(earlier, status);
     if (!has_rows(stored))
         return tally_config_field_is_of(key, format_keys) ||
                (is_same_file(earlier, path, status) &&

@@ -13,8 +13,11 @@
 
 #include "base/aliases.h"
 #include "base/allocation.h"
+#include "base/option.h"
 #include "base/spec/pairs.h"
+#include "data/io/decoder.h"
 #include "data/json.h"
+#include "data/source.h"
 #include "run/checkpoint/description.h"
 
 #include <stdio.h>
@@ -89,6 +92,36 @@ static void migrate_options(migration *m)
             snprintf(flag, sizeof flag, "%s.%s", option, a->alias);
             json_object_del(flags, flag);
         }
+    }
+}
+
+/* Up to 1.1 one encoding held for all inputs.  Without it, each file's was guessed, and no run recorded the guess.
+ * A file that was declared as UTF-8 went through iconv, and so was not divided. */
+static void migrate_encodings(migration *m)
+{
+    static const char *const keys[][2] = {
+        {"encoding"   },
+        { "test_encoding",       "test"},
+        { "validation_encoding", "validation"},
+        { "edges_encoding",      "edges"}
+    };
+    const char *data = tally_json_text_at(m->options, "data");
+    const tally_about *source = tally_spec_member(&tally_source_family, data);
+    const tally_substring given = tally_spec_value(NULL, data, "encoding");
+    char name[TALLY_LABEL_MOST] = TALLY_UNDECLARED;
+
+    if (!source || (has_source(m, "graph") && !tally_spec_has_key(data, "edges")))
+        return;
+    if (given.at) snprintf(name, sizeof name, "%.*s", (int)given.length, given.at);
+    drop_from_spec(m, m->options, "data", "encoding");
+    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
+        data = tally_json_text_at(m->options, "data");
+        if (tally_options_find(source, keys[i][0]) &&
+            (!i || tally_spec_has_key(data, keys[i][1])))
+            set(m, m->options, "data",
+                json_sprintf("%s%c%s=%s%s", data, strchr(data, ':') ? ',' : ':',
+                             keys[i][0], name,
+                             strcasecmp(name, "UTF-8") ? "" : "//TRANSLIT"));
     }
 }
 
@@ -231,6 +264,7 @@ static void migrate(migration *m)
     m->options = json_object_get(m->description, "options");
     m->schema = json_object_get(m->description, "schema");
     migrate_options(m);
+    migrate_encodings(m);
     migrate_markers(m);
     migrate_graph(m);
     migrate_images(m);

@@ -26,21 +26,28 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A stored spec may leave out keys that have their default. */
+/* A stored spec may leave out keys that have their default.  The same files are the same data in any encoding. */
 static bool is_same_source(const char *stored, const char *spec)
 {
-    char complete[TALLY_SPEC_MOST];
-    const tally_about *about = NULL;
-    void *options = NULL;
+    char before[TALLY_SPEC_MOST], now[TALLY_SPEC_MOST];
+    const tally_about *about = NULL, *other = NULL;
+    void *options = NULL, *others = NULL;
 
     if (strcmp(stored, spec) == 0) return true;
     const bool is_valid =
         !tally_family_open(&tally_source_family, stored, &about, &options) &&
-        !tally_spec_print(about, options, complete, sizeof complete);
+        !tally_family_open(&tally_source_family, spec, &other, &others);
+    bool is_same = is_valid && about == other;
 
+    for (const tally_option *o = is_same ? about->options : NULL; o && o->name; o++)
+        is_same &=
+            strstr(o->name, "encoding") ||
+            (!tally_option_print(o, options, before, sizeof before) &&
+             !tally_option_print(o, others, now, sizeof now) && !strcmp(before, now));
     if (options) tally_options_close(about, options);
+    if (others) tally_options_close(other, others);
     if (!is_valid) tally_error_clear();
-    return is_valid && strcmp(complete, spec) == 0;
+    return is_same;
 }
 
 /* A run that only takes the weights renders chat templates exactly, may replace the adopted ones with

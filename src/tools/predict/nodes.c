@@ -4,6 +4,7 @@
  *     --data SPEC         the test nodes, numbered as the samples of any source; the ID comes last */
 
 #include "base/option.h"
+#include "base/spec/pairs.h"
 #include "data/files/record.h"
 #include "data/graph/graph.h"
 #include "data/json.h"
@@ -67,6 +68,13 @@ static tally_status open_source(tally_source *s, const predict_request *a)
                  : TALLY_OK;
 
     if (!a->data) tally_graph_select_all_nodes(options);
+    if (!status && !a->data && a->count &&
+        tally_spec_has_key(a->training_data, "encoding"))
+        status = tally_options_set("data graph", about, options, "encoding", "UTF-8");
+    for (size_t i = 0; !status && !a->data && i < a->option_count; i++)
+        if (strcmp(a->options[i].key, "edges") == 0)
+            status = tally_options_set("data graph", about, options, "edges_encoding",
+                                       "UTF-8");
     if (!status) status = predict_read_options(a, about, options);
     if (!status)
         return tally_source_answer(s, about, options, a->schema ? a->schema_text : "");

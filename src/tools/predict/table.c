@@ -105,6 +105,9 @@ static tally_status open_options(table *t, const predict_request *a)
                           tally_member_label(&tally_source_family, t->about->name));
     for (const char *const *name = own; *name && !a->data; name++)
         TALLY_TRY(tally_options_set("data csv", t->about, t->options, *name, "auto"));
+    if (!a->data)
+        TALLY_TRY(
+            tally_options_set("data csv", t->about, t->options, "encoding", "UTF-8"));
     return predict_read_options(a, t->about, t->options);
 }
 
@@ -152,7 +155,7 @@ static tally_status add_other_columns(predict_input *r)
     TALLY_TRY(tally_input_open(&in, &r->files));
     TALLY_TRY(tally_column_union_find(
         &r->files, in.file, q,
-        tally_hash_texts(0, (const char *[]){schema, q.encoding}, 2), &t->columns,
+        tally_hash_texts(0, (const char *[]){schema, q.encoding.name}, 2), &t->columns,
         NULL));
     return open_part(r, 0);
 }
@@ -189,6 +192,9 @@ static tally_status open(predict_input *r, const predict_request *a)
     TALLY_TRY(open_options(t, a));
     const tally_csv *o = t->options;
     const char *file = !a->data ? "-" : o->test ? o->test : o->train;
+    if (a->data && o->test && o->test_encoding)
+        TALLY_TRY(tally_options_set("data csv", t->about, t->options, "encoding",
+                                    o->test_encoding));
     if (!file)
         return TALLY_FAIL(OPTION, "--data csv names no file; expected csv:train=FILE");
     TALLY_TRY(predict_input_list_rows(r, a, file));

@@ -116,6 +116,8 @@ static tally_status open(predict_input *r, const predict_request *a)
     const tally_labeled_text *o = p->options;
     const char *file = o->test ? o->test : o->train ? o->train : "-";
 
+    p->rows.request.encoding.name =
+        o->test && o->test_encoding ? o->test_encoding : o->encoding;
     TALLY_TRY(tally_text_schema_parse(&p->schema, a->schema_text));
     const bool chooses = !*p->schema.name[0];
 

@@ -122,11 +122,10 @@ static size_t save(char *to, const char *mark, size_t width, bool turned, bool d
 
 Test(text, reads_the_same_whatever_it_was_saved_as)
 {
-    char room[512], note[1024];
+    char room[512];
 
     write_text("clean", clean);
-    uint64_t hash = hash_of("clean", ",length=3", note);
-    cr_assert(strstr(note, "not UTF-8") == NULL);
+    uint64_t hash = hash_of("clean", ",length=3", NULL);
     snprintf(room, sizeof room, "\xef\xbb\xbf%s", clean);
     write_text("mark", room);
     cr_assert(eq(u64, hash_of("mark", ",length=3", NULL), hash));
@@ -144,16 +143,14 @@ Test(text, reads_the_same_whatever_it_was_saved_as)
     cr_assert(eq(u64, hash_of("packed", ",length=3", NULL), hash));
 }
 
-/* Bytes that are not UTF-8 are reported and kept. */
 Test(text, reports_invalid_input)
 {
-    char room[512], note[1024];
+    char room[512];
     tally_source s;
 
     scratch_write("old", room, save(room, "", 1, false, false));
-    hash_of("old", ",length=3", note);
-    cr_assert(strstr(note, "3 bytes are not UTF-8") != NULL);
-    cr_assert(strstr(note, "encoding") != NULL);
+    expect_fail(opened(&s, "old", ",length=3"), FORMAT, "--data.encoding windows-1252");
+    hash_of("old", ",length=3,tokens=bytes", NULL);
     write_text("short", "abc");
     expect_fail(opened(&s, "short", ""), FORMAT, "use --data.length");
     write_text("empty", "");

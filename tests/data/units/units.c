@@ -123,7 +123,7 @@ Test(units, examples)
     expect_ok(open_data(&s, source, "a.jsonl", NULL, NULL));
     write_lines("a.jsonl", write_example, "{\"text\": \"\xe9\"}\n");
     expect_fail(open_data(&(tally_source){0}, source, "a.jsonl", "1024", s.schema),
-                FORMAT, "a.jsonl:8000: invalid JSON");
+                FORMAT, "a.jsonl:8000: byte 0xe9 is not valid in UTF-8");
     tally_source_close(&s);
 }
 

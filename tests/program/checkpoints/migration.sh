@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Stored models predict as under Tally 1.1 where the current rules would read their input differently, and a resume says
-# what it cannot check.  migrated/write.sh has written the runs "table", "classes" and "chat".
+# what it cannot check.  migrated/write.sh has written the runs "table", "classes", "guessed" and "chat".
 . "$(dirname "$0")/../lib.sh"
 tests=$(realpath "$(dirname "$0")/../..")
 stored=$tests/program/checkpoints/migrated
@@ -51,6 +51,21 @@ succeed eval classes --json
 has_loss classes
 succeed train --resume classes --steps 22
 succeed train --resume classes --steps 24
+
+# ---- encodings that were guessed: only the run's own files are still read so ----
+cp -r "$stored/guessed" .
+succeed eval guessed --json
+has_loss guessed
+succeed eval guessed --test-data cities.csv --json
+has_loss guessed
+expect 4 "windows.csv:1: byte 0xe4" "$TALLY" predict guessed windows.csv
+mkdir moved && mv windows.csv moved
+succeed train --resume guessed --data moved/windows.csv --steps 22
+omits "$unchecked"
+succeed train --resume guessed --steps 24
+sed -i '2s/^1/2/' moved/windows.csv
+"$TALLY" train --resume guessed --steps 26 2>err && fail "a run with a guessed encoding resumes on other data"
+says "trained on different data"
 
 # ---- numeric dates, also after an export and a resume ----
 cp -r "$tests"/python/stored_encodings/{schema-3-dates,dates.csv} .

@@ -166,8 +166,8 @@ static bool repeats_header(const edge_reader *r)
     if (!r->header.name || c->count != r->header.columns) return false;
     for (size_t k = 0; k < c->count; k++)
         if (!tally_cell_text(&c->cell[k], name) ||
-            strcmp(name + (strncmp(name, "\xef\xbb\xbf", 3) == 0 ? 3 : 0),
-                   r->header.name[k]) != 0)
+            strcmp(name + tally_mark_length(name, strlen(name)), r->header.name[k]) !=
+                0)
             return false;
     return true;
 }
@@ -488,8 +488,10 @@ static tally_status read_file(graph_input *in, tally_row_reader *file, const cha
 {
     __attribute__((cleanup(close_reader))) edge_reader r = {in, file, list, check};
 
-    file->request = (tally_row_request){.content = TALLY_ROWS_LIST,
-                                        .encoding = in->options->table.encoding};
+    file->request = (tally_row_request){
+        .content = TALLY_ROWS_LIST,
+        .encoding = {in->options->edges_encoding, "edges_encoding"}
+    };
     TALLY_TRY(tally_row_reader_open(file, path));
     for (bool found;;) {
         TALLY_TRY(tally_row_reader_next(file, &found));
@@ -509,7 +511,7 @@ static tally_status read_array(const graph_input *in, const char *path,
         return TALLY_FAIL(
             OPTION, "data graph: the array %s has no columns for endpoints or weight",
             path);
-    TALLY_TRY(tally_stream_open(&stream, path, NULL));
+    TALLY_TRY(tally_stream_open(&stream, path, (tally_encoding){0}));
     TALLY_TRY(tally_stream_whole(&stream));
     TALLY_TRY(tally_npy_parse(&index, path, (const uint8_t *)stream.at, stream.used));
     return tally_edge_list_add_array(list, in->graph, &index, NULL);

@@ -48,8 +48,10 @@ static int score_as_id(const tally_dialect *d, size_t k)
 /* Adds the cells of the first edges, unless they are an array or cannot be read twice. */
 static tally_status sample_edges(const graph_options *o, tally_lexicon *cells)
 {
-    TALLY_SCOPED_ROW_READER file = {.request.content = TALLY_ROWS_LIST,
-                                    .request.encoding = o->table.encoding};
+    TALLY_SCOPED_ROW_READER file = {
+        .request.content = TALLY_ROWS_LIST,
+        .request.encoding = {o->edges_encoding, "edges_encoding"}
+    };
     char id[TALLY_NODE_ID_MAX];
     struct stat info;
 

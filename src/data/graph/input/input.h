@@ -36,7 +36,7 @@ enum { GRAPH_REFUSE_UNKNOWN, GRAPH_SKIP_UNKNOWN };
 /* The options of the source graph. */
 typedef struct graph_options {
     tally_csv table; /* first: see column_options.h */
-    char *file, *edges, *split, *cache, *id, *endpoints, *weight;
+    char *file, *edges, *split, *cache, *id, *endpoints, *weight, *edges_encoding;
     uint64_t hops, memory, seed;
     double per_class, validate, test; /* NAN: not given */
     int features, scale, edge_header, edge_embedding, unknown_nodes;

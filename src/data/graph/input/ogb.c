@@ -68,7 +68,7 @@ static tally_status for_each_line(const char *path,
     __attribute__((cleanup(close_lines))) line_reader r = {
         .record.name = path, .record.separator = ',', .record.next_line = 1};
 
-    TALLY_TRY(tally_stream_open(&r.stream, path, NULL));
+    TALLY_TRY(tally_stream_open(&r.stream, path, (tally_encoding){.key = ""}));
     r.at = r.stream.skip;
     for (bool found;;) {
         TALLY_TRY(tally_records_next(&r.record, &r.stream, &r.at, &found));

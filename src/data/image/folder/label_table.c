@@ -344,6 +344,10 @@ static tally_status read_table(table t, const char *path, char *doubt, bool *use
     t.first = json_array();
     t.rows.request.content = TALLY_ROWS_LIST;
     t.image_column = t.label_column = NO_COLUMN;
+    /* Only a table of labels must be valid text. */
+    t.rows.request.encoding = t.is_named || t.rules->encoding.name
+                                  ? t.rules->encoding
+                                  : (tally_encoding){TALLY_UNDECLARED};
     tally_status status = find_image_column(&t);
 
     if (!status && t.image_column != NO_COLUMN) find_label_column(&t);
@@ -352,6 +356,7 @@ static tally_status read_table(table t, const char *path, char *doubt, bool *use
         tally_error_clear();
         status = TALLY_OK;
     }
+    t.rows.request.encoding = t.rules->encoding;
     *used = !status && t.label_column != NO_COLUMN;
     if (*used)
         status = apply(&t);

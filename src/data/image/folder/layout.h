@@ -5,6 +5,7 @@
 
 #include "base/file.h"
 #include "data/image/image_schema.h"
+#include "data/io/decoder.h"
 
 /* How a folder is to be read; all borrowed. */
 typedef struct tally_folder_rules {
@@ -17,6 +18,7 @@ typedef struct tally_folder_rules {
     const char *column; /* of that table; NULL: it is detected */
     bool has_targets;   /* the labels in that table are numbers to predict */
     int alike;          /* the option */
+    tally_encoding encoding; /* of that table */
 } tally_folder_rules;
 
 /* Paths are relative to the root. */

@@ -121,7 +121,7 @@ bool tally_dense_table_is_unlabeled(const tally_dense_table *t, tally_split spli
 
     for (size_t i = 0; i < l->count; i++)
         if (given_path(t, split) ||
-            !tally_csv_is_unlabeled(t->options, schema, l->path[i]))
+            !tally_csv_is_unlabeled(t->options, schema, l->path[i], split))
             return false;
     return l->count > 0;
 }

@@ -65,7 +65,8 @@ static tally_status add_test_arrays(const tally_dense_table *t, tally_strbuf *ou
         if (!tally_name_is_of(file->path, ".npz") &&
             (!t->is_one_unit || tally_file_is_arrow(file->path)))
             break;
-        TALLY_TRY(tally_stream_open(&s, file->path, t->options->encoding));
+        TALLY_TRY(
+            tally_stream_open(&s, file->path, (tally_encoding){t->options->encoding}));
         if (!s.binary || *s.at != 'P') break;
         TALLY_TRY(tally_matrix_open(&a, &s, TALLY_PART_TRAIN));
         if (a.has_other) tally_strbuf_add(out, &r, sizeof r);
@@ -89,7 +90,8 @@ static tally_status compute(void *context, tally_strbuf *out)
                               &request,
                               &j->arrow,
                               .is_table = true,
-                              .keeps_text_whole = !j->divides_text};
+                              .keeps_text_whole = !j->divides_text,
+                              .encoding = TALLY_SPLIT_ENCODING(t->options, j->split)};
 
     if (!is_unlabeled) TALLY_TRY(tally_ranges_divide(out, &d));
     if (j->split == TALLY_TEST && !files && !t->options->test)

@@ -29,9 +29,7 @@
                      "field separator; space: any number of blanks"),                                                           \
         TALLY_OPTION(CHOICE, tally_csv, point, "auto", TALLY_POINTS,                                                            \
                      "decimal separator"),                                                                                      \
-        TALLY_OPTION(                                                                                                           \
-            TEXT, tally_csv, encoding, NULL, NULL,                                                                              \
-            "text encoding, such as windows-1251; default: UTF-8, or detected"),                                                \
+        TALLY_ENCODING_OPTION(tally_csv, encoding, "the table"),                                                                \
         TALLY_OPTION(COUNT, tally_csv, classes_most, "1000", "[2, 65536]",                                                      \
                      "maximum number of distinct labels; more are an error"),                                                   \
         TALLY_OPTION(                                                                                                           \

@@ -84,6 +84,40 @@ static tally_status choose_test_folder(tally_run *run, bool has_split, char *tes
     return tally_run_set(run, "data.labels", "auto");
 }
 
+/* Changes an option such as data.encoding, unless the source lacks it.  "" stands for the default. */
+static tally_status set_encoding(tally_run *run, const char *option, const char *name)
+{
+    char present[TALLY_PATH_MOST];
+
+    TALLY_TRY(get_path(run->options->data, strchr(option, '.') + 1, present));
+    if (strcmp(present, name) == 0) return TALLY_OK;
+    TALLY_TRY(tally_run_set(run, option, *name ? name : "UTF-8"));
+    return tally_config_resolve(run);
+}
+
+/* The stored encoding of an input does not hold for a file that is named in its place. */
+static tally_status reset_encoding(tally_run *run, const char *path, const char *option)
+{
+    return typed(run, path) && !typed(run, option) ? set_encoding(run, option, "")
+                                                   : TALLY_OK;
+}
+
+/* The test file replaces the training file, so --data.encoding may name its encoding too. */
+static tally_status share_test_encoding(tally_run *run, bool replaces_validation)
+{
+    const bool is_shared =
+        typed(run, "data.encoding") && !typed(run, "data.test_encoding");
+    char name[TALLY_PATH_MOST];
+
+    TALLY_TRY(reset_encoding(run, "data.test", "data.test_encoding"));
+    TALLY_TRY(
+        get_path(run->options->data, is_shared ? "encoding" : "test_encoding", name));
+    TALLY_TRY(set_encoding(run, "data.encoding", name));
+    TALLY_TRY(set_encoding(run, "data.test_encoding", name));
+    return replaces_validation ? set_encoding(run, "data.validation_encoding", name)
+                               : TALLY_OK;
+}
+
 tally_status cli_test_data_isolate(tally_run *run, bool has_split)
 {
     const tally_about *source =
@@ -92,24 +126,28 @@ tally_status cli_test_data_isolate(tally_run *run, bool has_split)
 
     if (!source) return TALLY_OK;
     const bool has_folders = tally_options_find(source, "dir") != NULL;
+    const char *training = has_folders                          ? "data.dir"
+                           : tally_options_find(source, "file") ? "data.file"
+                                                                : "data.train";
 
+    TALLY_TRY(reset_encoding(run, "data.validation", "data.validation_encoding"));
+    TALLY_TRY(reset_encoding(run, "data.edges", "data.edges_encoding"));
     TALLY_TRY(get_path(run->options->data, "test", test));
     if (*test && has_folders) TALLY_TRY(choose_test_folder(run, has_split, test));
-    if (!*test) return TALLY_OK;
+    if (!*test) return reset_encoding(run, training, "data.encoding");
     /* Stored labels are those of the stored test images. */
     if (tally_options_find(source, "test_labels") && typed(run, "data.test") &&
         !typed(run, "data.test_labels") && !typed(run, "data"))
         TALLY_TRY(tally_run_set(run, "data.test_labels", "none"));
-    TALLY_TRY(tally_run_set(run,
-                            has_folders                          ? "data.dir"
-                            : tally_options_find(source, "file") ? "data.file"
-                                                                 : "data.train",
-                            test));
+    TALLY_TRY(tally_run_set(run, training, test));
     char validation[TALLY_PATH_MOST] = "";
 
     TALLY_TRY(get_path(run->options->data, "validation", validation));
-    if (*validation && !tally_file_exists(validation))
-        TALLY_TRY(tally_run_set(run, "data.validation", test));
+    const bool lacks_validation = *validation && !tally_file_exists(validation);
+
+    if (lacks_validation) TALLY_TRY(tally_run_set(run, "data.validation", test));
+    if (tally_options_find(source, "test_encoding"))
+        TALLY_TRY(share_test_encoding(run, lacks_validation));
     TALLY_TRY(tally_run_set(run, "validate", "0"));
     return tally_config_resolve(run);
 }

@@ -85,7 +85,7 @@ static const struct form {
     {"a|y|b\n1.5|10|0\n-2|9|300\n",                                   ",label=y"                      },
     {"a   y  b\n 1.5 2    0\n  -2 1  300 \n",                         ",label=y"                      },
     {"a,y,b\n1.5,\xc3\xa9t\xc3\xa9,0\n-2,est,300\n",                  ",label=y"                      },
-    {"a,y,b\n1.5,\xe9t\xe9,0\n-2,est,300\n",                          ",label=y"                      },
+    {"a,y,b\n1.5,\xe9t\xe9,0\n-2,est,300\n",                          ",label=y,encoding=latin1"      },
     {"a,y,b,\n1.5,yes,0,\n-2,no,300,\n,,,\n",                         ",label=y"                      },
     {"a,y,b\n1.5,yes,0,\n-2,no,300,\n",                               ",label=y"                      },
     {"Berries of 2023\n\na,y,b\n1.5,yes,0\n-2,no,300\n",              ",label=y"                      },
@@ -116,7 +116,7 @@ Test(csv, a_table_is_the_same_however_it_is_written)
     }
 }
 
-Test(csv, utf_16_is_told_by_its_mark_or_its_zeros)
+Test(csv, utf_16_is_told_by_its_mark_or_by_name)
 {
     static const char text[] = "a\ty\tb\n1.5\tyes\t0\n-2\tno\t300\n";
 
@@ -132,7 +132,11 @@ Test(csv, utf_16_is_told_by_its_mark_or_its_zeros)
         tally_source s;
 
         scratch_write("train", wide + 2 * mark, sizeof wide - 2 * (size_t)mark);
-        expect_ok(tally_source_open(&s, spec(",label=y,scale=none")));
+        if (mark)
+            expect_fail(tally_source_open(&s, spec(",label=y")), FORMAT, "UTF-16LE");
+        expect_ok(
+            tally_source_open(&s, spec(mark ? ",label=y,scale=none,encoding=UTF-16LE"
+                                            : ",label=y,scale=none")));
         expect_pair(s);
     }
 }

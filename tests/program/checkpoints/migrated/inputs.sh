@@ -3,7 +3,7 @@
 
 # make_inputs COMPAT: writes them to the working directory.
 make_inputs() {
-    local compat=$1
+    local compat=$1 cities=(Köln Málaga)
 
     # An index, a constant, integer codes, an outlier and numbers like dates, which are all plain numbers to the model.
     awk 'BEGIN { print "id,one,code,x,day,y"
@@ -16,6 +16,11 @@ make_inputs() {
     echo x,y >classes.csv
     for i in {0..279}; do echo "$((i % 7)).$((i % 10)),${names[i % 7]}"; done >>classes.csv
     echo 6.5,yes >>classes.csv
+
+    # No file declares its encoding.
+    for i in {1..60}; do echo "$((i % 2)).$((i % 7)),${cities[i % 2]}"; done | sed '1i x,Städte' >cities.csv
+    iconv -f UTF-8 -t WINDOWS-1252 cities.csv >windows.csv
+    iconv -f UTF-8 -t UTF-16LE cities.csv >wide.csv
 
     # The template has only the literals of ChatML, but writes no tags around a question.  With added_tokens.json,
     # no merge includes the letter e.
