@@ -10,6 +10,7 @@
 #include "base/scalar.h"
 #include "base/system/clock.h"
 #include "base/text.h"
+#include "data/json.h"
 #include "data/text/characters.h"
 #include "data/text/chat.h"
 #include "data/text/chat/templates.h"
@@ -254,14 +255,9 @@ static bool emit(void *context, const char *bytes, size_t n)
 
 static tally_status add_tools(json_t *arguments, const char *path)
 {
-    json_error_t error;
-    json_auto_t *tools = json_load_file(path, 0, &error);
+    json_auto_t *tools = NULL;
 
-    if (!tools && json_error_code(&error) == json_error_cannot_open_file)
-        return TALLY_FAIL(FILE, "%s", error.text);
-    if (!tools)
-        return TALLY_FAIL(FORMAT, "%s:%d: invalid JSON: %s", path, error.line,
-                          error.text);
+    TALLY_TRY(tally_json_read(path, 0, &tools));
     if (!json_is_array(tools))
         return TALLY_FAIL(FORMAT, "%s is not a list of tools", path);
     json_object_set(arguments, "tools", tools);

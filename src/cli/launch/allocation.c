@@ -6,6 +6,7 @@
 #include "cli/launch/allocation.h"
 
 #include "base/text.h"
+#include "data/io/decoder.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -149,7 +150,7 @@ static tally_status read_scheduler(allocation *a, const scheduler *s, const char
     a->needs_list = s->origin < JOB;
     if (s->origin > JOB) TALLY_TRY(tally_path(a->file, "%s", value));
     if (s->origin == FILE_OF_VARIABLE)
-        TALLY_TRY(tally_file_read(value, MAX_HOST_LIST_BYTES, &text, &n));
+        TALLY_TRY(tally_text_file_read(value, MAX_HOST_LIST_BYTES, &text, &n));
     TALLY_TRY(s->read(&a->list, text ? text : value));
     if (a->list.count) return TALLY_OK;
     a->source = NULL;

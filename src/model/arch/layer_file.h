@@ -23,7 +23,7 @@ typedef struct tally_lines {
     size_t count;
 } tally_lines;
 
-/* Parses bytes[0..n) of the file `name`.  Accepts a byte order mark, UTF-16, any line
+/* Parses bytes[0..n) of the file `name`.  Accepts what the decoder does, any line
  * endings, any letter case, tabs, commas, and spaces around an equals sign.  Returns
  * TALLY_FORMAT if it is not text, or TALLY_MEMORY; l must then still be closed. */
 tally_status tally_lines_read(tally_lines *l, const char *name, const uint8_t *bytes,

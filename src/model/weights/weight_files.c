@@ -11,6 +11,7 @@
 #include "base/allocation.h"
 #include "base/status.h"
 #include "base/system/mapped_files.h"
+#include "data/json.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -20,8 +21,6 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
-
-enum { INDEX_BYTES_MOST = 64 << 20 };
 
 bool tally_weight_files_is_index(const char *path)
 {
@@ -157,17 +156,11 @@ static tally_status add_shards(tally_weight_files *w, const char *index, json_t 
 
 tally_status tally_weight_files_read(tally_weight_files *w, const char *path)
 {
-    json_error_t error;
-    TALLY_SCOPED char *text = NULL;
-    size_t n;
+    json_auto_t *index = NULL;
 
     *w = (tally_weight_files){0};
     if (!tally_weight_files_is_index(path)) return add_file(w, path);
-    TALLY_TRY(tally_file_read(path, INDEX_BYTES_MOST, &text, &n));
-    json_auto_t *index = json_loadb(text, n, JSON_REJECT_DUPLICATES, &error);
-    if (!index)
-        return TALLY_FAIL(FORMAT, "%s:%d: this is not JSON: %s", path, error.line,
-                          error.text);
+    TALLY_TRY(tally_json_read(path, JSON_REJECT_DUPLICATES, &index));
     return add_shards(w, path, json_object_get(index, "weight_map"));
 }
 

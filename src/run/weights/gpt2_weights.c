@@ -6,6 +6,7 @@
 
 #include "run/weights/gpt2_weights.h"
 
+#include "data/io/decoder.h"
 #include "model/layer/option.h"
 #include "model/pretrained/pretrained.h"
 #include "model/pretrained/settings.h"
@@ -163,7 +164,8 @@ tally_status tally_gpt2_check(const char *path, const tally_torch_model *m,
 
     TALLY_TRY(tally_path_beside(beside, path, "config.json"));
     TALLY_TRY(tally_file_look(beside, &there, NULL));
-    if (there) TALLY_TRY(tally_file_read(beside, TALLY_CONFIG_BYTES_MOST, &text, &n));
+    if (there)
+        TALLY_TRY(tally_text_file_read(beside, TALLY_CONFIG_BYTES_MOST, &text, &n));
     json_auto_t *config = there ? json_loadb(text, n, 0, NULL) : NULL;
     const char *type = json_string_value(json_object_get(config, "model_type"));
 

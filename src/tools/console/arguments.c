@@ -15,7 +15,7 @@
 #include "base/spec/pairs.h"
 #include "base/status.h"
 #include "base/text.h"
-#include "data/io/stream.h"
+#include "data/io/decoder.h"
 #include "plan/request/names.h"
 #include "plan/request/settings.h"
 #include "run/checkpoint/rewind/outputs.h"
@@ -32,7 +32,6 @@
 enum { FILE_BYTES_MAX = 1 << 20, FILE_SETTINGS_MAX = 1000 };
 
 typedef struct reader {
-    tally_stream file; /* as people save it: UTF-16 and any line end too */
     const char *path;
     int line;           /* the one read last, from 1 */
     int count;          /* of settings so far */
@@ -167,23 +166,16 @@ static tally_status read_bytes(const char *path, char **bytes, size_t *n)
 
 static tally_status read_pairs(reader *r, const char *bytes, size_t n)
 {
-    if (n == 0) return TALLY_OK;
-    TALLY_TRY(tally_stream_over(&r->file, r->path, (const uint8_t *)bytes, n, NULL));
-    while (!r->file.ended)
-        TALLY_TRY(tally_stream_move(&r->file, 0));
-    const char *at = r->file.at + r->file.skip, *end = r->file.at + r->file.used;
+    TALLY_SCOPED char *text = NULL;
 
-    while (at < end) {
-        size_t length = strcspn(at, "\r\n");
-        char *line = strndup(at, length);
+    TALLY_TRY(tally_text_decode(r->path, bytes, n, &text, &n));
+    for (char *line = text, *next; line < text + n; line = next) {
+        char *end = line + strcspn(line, "\r\n");
 
-        if (!line) return TALLY_FAIL(MEMORY, "%s: no memory to read it", r->path);
+        next = end + (*end == '\r' && end[1] == '\n' ? 2 : 1);
+        *end = '\0';
         r->line++;
-        tally_status status = read_line(r, line);
-        free(line);
-        TALLY_TRY(status);
-        at += length;
-        at += *at == '\r' && at[1] == '\n' ? 2 : 1;
+        TALLY_TRY(read_line(r, line));
     }
     if (r->is_refused)
         return TALLY_FAIL(OPTION, "%s has deleted options, so remove them: %s", r->path,
@@ -199,7 +191,6 @@ static tally_status read_file(const char *path, cli_run_file *kept, settings *re
         file->bytes ? TALLY_OK : read_bytes(path, &file->bytes, &file->n);
 
     if (!status) status = read_pairs(&r, file->bytes, file->n);
-    tally_stream_close(&r.file);
     free(own.bytes);
     return status;
 }

@@ -57,7 +57,7 @@ Test(lines, may_begin_with_a_mark)
 Test(lines, may_be_wide)
 {
     static const char little[] = "\xff\xfer\0e\0l\0u\0\r\0\n\0t\0a\0n\0h\0 \0#\0\x13 ";
-    static const char big[] = "\0r\0e\0l\0u\0\n\0t\0a\0n\0h";
+    static const char big[] = "\xfe\xff\0r\0e\0l\0u\0\n\0t\0a\0n\0h";
     char got[256];
 
     read_lines(little, sizeof little - 1, got);
@@ -83,6 +83,6 @@ Test(lines, must_be_text)
     tally_lines l;
 
     expect_fail(tally_lines_read(&l, "net.bin", (const uint8_t *)"relu\0\n", 6), FORMAT,
-                "net.bin is not a text file");
+                "net.bin has NUL bytes");
     tally_lines_close(&l);
 }

@@ -4,6 +4,7 @@
  * "aliases", a class also answers to its index and to each part of "tench, Tinca tinca". */
 
 #include "base/file.h"
+#include "data/json.h"
 #include "data/messages/advice.h"
 #include "data/text/tokenizer/settings.h"
 #include "model/pretrained/classifier/classifier.h"
@@ -68,7 +69,9 @@ tally_status tally_classifier_schema(json_t **schema, const char *dir)
             OPTION,
             "%s has no head that gives one class or number; train one with tally train --model %s --data DATA",
             dir, TALLY_QUOTED(dir));
-    json_auto_t *config = json_load_file(path, JSON_DECODE_INT_AS_REAL, NULL);
+    json_auto_t *config = NULL;
+
+    TALLY_TRY(tally_json_read(path, JSON_DECODE_INT_AS_REAL, &config));
     json_auto_t *names = name_classes(config, b->classes);
     json_auto_t *label = b->classes == 1
                              ? json_pack("{s:s, s:i, s:i, s:i}", "name", "", "from", 0,

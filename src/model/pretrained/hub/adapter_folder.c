@@ -64,16 +64,13 @@ static void follow_link(const char *folder, char base[TALLY_PATH_MOST])
 tally_status tally_adapter_find_base(const char *folder, char dir[TALLY_PATH_MOST])
 {
     char path[TALLY_PATH_MOST];
-    json_error_t error;
+    json_auto_t *config = NULL;
 
     TALLY_TRY(tally_path(path, "%s/%s", folder, config_name));
-    json_auto_t *config = json_load_file(path, 0, &error);
+    TALLY_TRY(tally_json_read(path, 0, &config));
     const char *base = tally_json_text_at(config, "base_model_name_or_path"),
                *revision = tally_json_text_at(config, "revision");
 
-    if (!config)
-        return TALLY_FAIL(FORMAT, "%s:%d: invalid JSON: %s", path, error.line,
-                          error.text);
     if (tally_file_exists(base)) revision = "";
     TALLY_TRY(tally_path(path, "%s%s%s", base, *revision ? "@" : "", revision));
     if (!*revision) follow_link(folder, path);

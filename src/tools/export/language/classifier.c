@@ -115,13 +115,7 @@ static tally_status write_tokenizer(const language_model *lm, const char *folder
     TALLY_TRY(tally_tokenizer_files_copy(lm->hf->dir, folder));
     TALLY_TRY(tally_path(path, "%s/%s", folder, name));
     remove(path);
-    json = NULL;
-    if (tally_path(path, "%s/%s", lm->hf->dir, name) == TALLY_OK)
-        json = json_load_file(path, 0, NULL);
-    if (!json)
-        json =
-            json_load_file(path, JSON_DECODE_INT_AS_REAL, NULL); /* 1e30, written out */
-    if (!json) json = json_object();
+    TALLY_TRY(export_read_json(lm->hf->dir, name, &json));
     json_object_set_new(json, "model_max_length",
                         json_integer((json_int_t)lm->m->source.features));
     return export_json(folder, name, json);

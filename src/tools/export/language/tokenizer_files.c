@@ -4,6 +4,7 @@
  * tokenizer.json: bytes and BPE as GPT-2's byte-level BPE, characters as BPE without merges. */
 
 #include "base/allocation.h"
+#include "data/io/decoder.h"
 #include "data/json.h"
 #include "data/text/chat/templates.h"
 #include "data/text/tokenizer/classes.h"
@@ -31,18 +32,6 @@ static tally_status write_file(const char *folder, const char *name, const char 
 
     TALLY_TRY(tally_path(path, "%s/%s", folder, name));
     return tally_file_replace(path, text, n);
-}
-
-/* *text is NULL if there is no such file. */
-static tally_status read_file(const char *folder, const char *name, char **text,
-                              size_t *n)
-{
-    char path[TALLY_PATH_MOST];
-
-    *text = NULL;
-    TALLY_TRY(tally_path(path, "%s/%s", folder, name));
-    return tally_file_exists(path) ? tally_file_read(path, FILE_BYTES_MOST, text, n)
-                                   : TALLY_OK;
 }
 
 /* transformers records where it has loaded a model, and does not need that.  Returns whether it did. */
@@ -77,12 +66,13 @@ tally_status export_read_json(const char *folder, const char *name, json_t **jso
 {
     json_error_t error = {0};
     TALLY_SCOPED char *text = NULL;
+    char path[TALLY_PATH_MOST];
     size_t n;
 
-    TALLY_TRY(read_file(folder, name, &text, &n));
-    const size_t mark = text && strncmp(text, "\xEF\xBB\xBF", 3) == 0 ? 3 : 0;
-
-    *json = text ? tally_json_parse(text + mark, n - mark, &error) : json_object();
+    TALLY_TRY(tally_path(path, "%s/%s", folder, name));
+    if (tally_file_exists(path))
+        TALLY_TRY(tally_text_file_read(path, FILE_BYTES_MOST, &text, &n));
+    *json = text ? tally_json_parse(text, n, &error) : json_object();
     if (*json) return TALLY_OK;
     return TALLY_FAIL(FORMAT, "%s/%s:%d: %s", folder, name, error.line, error.text);
 }

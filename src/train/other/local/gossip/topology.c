@@ -21,6 +21,7 @@
 
 #include "base/allocation.h"
 #include "base/file.h"
+#include "data/io/decoder.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -48,13 +49,13 @@ static tally_status read_edges(gossip_graph *g, const char *path, bool one_way)
 
     g->edge = calloc(n * n, 1);
     if (!g->edge) return TALLY_FAIL(MEMORY, "no memory for the edges of %zu ranks", n);
-    TALLY_TRY(tally_file_read(path, FILE_MOST, &text, &length));
+    TALLY_TRY(tally_text_file_read(path, FILE_MOST, &text, &length));
     for (const char *at = text; *at; line++) {
         int from, to;
 
         while (isblank((unsigned char)*at))
             at++;
-        if (*at != '\n' && *at != '#') {
+        if (!strchr("\r\n#", *at)) {
             if (!read_rank(&at, g->ranks, &from) || !read_rank(&at, g->ranks, &to))
                 return TALLY_FAIL(
                     FORMAT, "%s:%zu: expected two ranks below %d, such as \"0 1\"",
