@@ -154,7 +154,8 @@ def check_vectors():
     write("v1.parquet", pandas.DataFrame({"v": [[1.0, 2.0, 3.0]], "label": 1}))
     assert "a list of 3 values, expected 2" in train("csv:train=v?.parquet", fails=True)
     write("both.parquet", frame.assign(v=rows)[["v", "a", "b", "label"]])
-    assert weights("both.parquet", "--data.ignore", "v") == weights("both.parquet", label="4") == wanted
+    assert weights("both.parquet", "--data.ignore", "v") == wanted
+    assert weights("both.parquet", label="4") == weights("both.parquet") != wanted
 
 
 def check_types():
