@@ -7,11 +7,11 @@
  * first.  Other names are options.  Training and test set are both required: an
  * accuracy without a test set is not one. */
 
+#include "base/file.h"
 #include "base/system/directory.h"
 #include "data/image/images.h"
 #include "data/source.h"
 
-#include <stdio.h>
 #include <unistd.h>
 
 typedef struct idx {
@@ -58,24 +58,15 @@ static tally_status check_folder(const char *dir)
     return TALLY_OK;
 }
 
-static tally_status join(const char *dir, const char *name, const char *suffix,
-                         char path[4096])
-{
-    if (snprintf(path, 4096, "%s/%s%s", dir, name, suffix) >= 4096)
-        return TALLY_FAIL(OPTION, "data idx: more than 4095 bytes in the path %s/%s",
-                          dir, name);
-    return TALLY_OK;
-}
-
 /* Reads dir/chosen, or the standard name, plain or else with .gz. */
 static tally_status read_part(tally_data_file *f, const char *dir, const char *chosen,
                               const char *standard)
 {
-    char path[4096];
+    char path[TALLY_PATH_MOST];
 
-    TALLY_TRY(join(dir, chosen ? chosen : standard, "", path));
+    TALLY_TRY(tally_path(path, "%s/%s", dir, chosen ? chosen : standard));
     if (!chosen && access(path, F_OK) != 0) {
-        TALLY_TRY(join(dir, standard, ".gz", path));
+        TALLY_TRY(tally_path(path, "%s/%s.gz", dir, standard));
         if (access(path, F_OK) != 0)
             return TALLY_FAIL(FILE, "data idx: there is neither %s/%s nor %s.gz", dir,
                               standard, standard);

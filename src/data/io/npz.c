@@ -27,27 +27,20 @@ enum { DEFLATE_RATIO_MOST = 1032 };
 
 /* ---- one member ---- */
 
-/* *length <- of the key before ".npy"; false when the name has another form. */
-static bool is_key(const char *name, size_t *length)
+/* Whether the name is a key and ".npy". */
+static bool is_key(const char *name)
 {
     static const char letters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
                                   "0123456789_.-";
+    const size_t n = strlen(name);
 
-    *length = strlen(name);
-    if (*length < 5 || strcmp(name + *length - 4, ".npy") != 0) return false;
-    *length -= 4;
-    return strspn(name, letters) >= *length && strncmp(name, "..", 2) != 0;
+    return n > 4 && strcmp(name + n - 4, ".npy") == 0 && strspn(name, letters) == n &&
+           strncmp(name, "..", 2) != 0;
 }
 
 static tally_status check_entry(const tally_npz *z, const zip_stat_t *e)
 {
-    const zip_uint64_t needed = ZIP_STAT_NAME | ZIP_STAT_SIZE | ZIP_STAT_COMP_SIZE |
-                                ZIP_STAT_COMP_METHOD | ZIP_STAT_ENCRYPTION_METHOD;
-    size_t length;
-
-    if ((e->valid & needed) != needed)
-        return TALLY_FAIL(FORMAT, "%s: an entry lacks its name or sizes", z->name);
-    if (!is_key(e->name, &length))
+    if (!is_key(e->name))
         return TALLY_FAIL(
             FORMAT, "%s holds \"%.64s\", expected only arrays such as adj_data.npy",
             z->name, e->name);
@@ -71,13 +64,11 @@ static tally_status check_entry(const tally_npz *z, const zip_stat_t *e)
 static tally_status name_member(const tally_npz *z, tally_npz_member *m,
                                 const char *file)
 {
-    size_t prefix = strlen(z->name) + 2, length;
+    const int length = (int)(strlen(file) - strlen(".npy"));
 
-    if (!is_key(file, &length)) length = strlen(file);
-    m->name = malloc(prefix + length + 1);
+    if (asprintf(&m->name, "%s: %.*s", z->name, length, file) < 0) m->name = NULL;
     if (!m->name) return TALLY_FAIL(MEMORY, "%s: no memory for a name", z->name);
-    snprintf(m->name, prefix + length + 1, "%s: %.*s", z->name, (int)length, file);
-    m->key = m->name + prefix;
+    m->key = m->name + strlen(z->name) + 2;
     return TALLY_OK;
 }
 

@@ -181,8 +181,7 @@ Test(idx, a_path_too_long_is_refused)
     tally_source s;
     char text[5000];
     snprintf(text, sizeof text, "idx:dir=%s%s", scratch_path(""), more);
-    expect_fail(tally_source_open(&s, text), OPTION,
-                "more than 4095 bytes in the path");
+    expect_fail(tally_source_open(&s, text), FILE, "is longer than 4095 bytes");
 }
 
 /* ---- every malformed file ---- */
