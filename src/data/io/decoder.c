@@ -4,8 +4,8 @@
 
 #include "base/allocation.h"
 #include "base/file.h"
+#include "base/locale/utf8.h"
 #include "base/scalar.h"
-#include "data/unicode/utf8.h"
 
 #include <errno.h>
 #include <inttypes.h>

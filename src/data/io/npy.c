@@ -13,8 +13,8 @@
 
 #include "data/io/npy.h"
 
+#include "base/locale/utf8.h"
 #include "data/io/file.h"
-#include "data/unicode/utf8.h"
 #include "kernels/bits/half.h"
 
 #include <ctype.h>

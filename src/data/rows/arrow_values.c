@@ -2,9 +2,9 @@
  *
  * Dates, times and durations are spelled as by Python's str. */
 
+#include "base/locale/utf8.h"
 #include "data/json.h"
 #include "data/rows/arrow.h"
-#include "data/unicode/utf8.h"
 
 #include <inttypes.h>
 #include <math.h>

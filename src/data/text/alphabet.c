@@ -9,8 +9,8 @@
 
 #include "data/text/alphabet.h"
 
+#include "base/locale/utf8.h"
 #include "data/text/characters.h"
-#include "data/unicode/utf8.h"
 
 #include <stdbool.h>
 #include <string.h>

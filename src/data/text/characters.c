@@ -7,8 +7,8 @@
 
 #include "data/text/characters.h"
 
+#include "base/locale/utf8.h"
 #include "data/unicode/unicode.h"
-#include "data/unicode/utf8.h"
 
 #include <string.h>
 

@@ -10,10 +10,10 @@
 #include "data/text/tokens.h"
 
 #include "base/allocation.h"
+#include "base/locale/utf8.h"
 #include "data/text/alphabet.h"
 #include "data/text/characters.h"
 #include "data/text/tokenizer/tokenizer.h"
-#include "data/unicode/utf8.h"
 
 #include <stdlib.h>
 #include <string.h>

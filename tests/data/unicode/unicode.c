@@ -2,7 +2,7 @@
 
 #include "data/unicode/unicode.h"
 
-#include "data/unicode/utf8.h"
+#include "base/locale/utf8.h"
 
 #include <criterion/criterion.h>
 #include <criterion/new/assert.h>

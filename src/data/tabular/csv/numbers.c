@@ -11,9 +11,9 @@
 
 #include "tally/layout.h"
 
+#include "base/locale/utf8.h"
 #include "data/tabular/csv/cells.h"
 #include "data/unicode/unicode.h"
-#include "data/unicode/utf8.h"
 
 #include <string.h>
 

@@ -5,9 +5,9 @@
 
 #include "data/text/tokenizer/bert.h"
 
+#include "base/locale/utf8.h"
 #include "data/text/characters.h"
 #include "data/unicode/unicode.h"
-#include "data/unicode/utf8.h"
 
 #include <ctype.h>
 #include <string.h>

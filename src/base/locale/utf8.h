@@ -1,7 +1,7 @@
 /* utf8.h — decodes and encodes one character.  The Unicode Standard 15, section 3.9. */
 
-#ifndef TALLY_DATA_UNICODE_UTF8_H
-#define TALLY_DATA_UNICODE_UTF8_H
+#ifndef TALLY_BASE_LOCALE_UTF8_H
+#define TALLY_BASE_LOCALE_UTF8_H
 
 #include <stddef.h>
 #include <stdint.h>
