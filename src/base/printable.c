@@ -10,24 +10,9 @@
 
 #include "base/printable.h"
 
-#include <stdint.h>
+#include "base/locale/utf8.h"
+
 #include <string.h>
-
-/* Decodes the character at s into *c and returns its length; 0 if it is ill-formed. */
-static size_t decode(const unsigned char *s, uint32_t *c)
-{
-    size_t n = *s < 0x80 ? 1 : *s < 0xc2 ? 0 : *s < 0xe0 ? 2 : *s < 0xf0 ? 3 : 4;
-
-    if (n == 0 || *s > 0xf4) return 0;
-    *c = n == 1 ? *s : *s & (0x7fu >> n);
-    for (size_t i = 1; i < n; i++) {
-        if ((s[i] & 0xc0) != 0x80) return 0;
-        *c = *c << 6 | (s[i] & 0x3f);
-    }
-    bool too_long = (n == 3 && *c < 0x800) || (n == 4 && *c < 0x10000);
-    bool surrogate = *c >= 0xd800 && *c < 0xe000;
-    return too_long || surrogate || *c > 0x10ffff ? 0 : n;
-}
 
 static bool is_printable(uint32_t c)
 {
@@ -41,7 +26,7 @@ static bool is_printable(uint32_t c)
 size_t tally_printable_next(const char *s, bool *shown)
 {
     uint32_t c = 0;
-    size_t n = decode((const unsigned char *)s, &c);
+    size_t n = tally_utf8_read(s, strnlen(s, TALLY_UTF8_MAX), &c);
 
     *shown = n > 0 && is_printable(c);
     return n ? n : 1;
