@@ -248,9 +248,8 @@ def test_merge_between_accumulated_batches() -> None:
         for _ in range(1 + GROUP):
             loss = model(X).sum()
             loss.backward()
-        model(X)  # a dropped graph
-        if create is fsdp:
-            model.reshard()
+        if create is ddp:
+            model.module.a.square()  # a dropped graph
         aliases = [p.detach() for p in model.parameters()]
         if RANK == 0:
             model.state_dict()
@@ -260,27 +259,40 @@ def test_merge_between_accumulated_batches() -> None:
 
 
 def test_no_merge_before_a_pending_backward_pass() -> None:
-    for create, forward in (ddp, lambda m: m(X)), (fsdp, lambda m: m(X)), (ddp, lambda m: m.module.a.square()):
+    for create, forward in (ddp, lambda m: m(X) @ m.module.a.t()), (fsdp, lambda m: m(X)), (ddp, lambda m: m.module.a.square()):
         use(STRATEGIES[0])
         model = train(create(), 4)
         before, loss = weights(model), forward(model).sum()
         other = train(ddp(), 1)
-        with says("a pending backward pass needs a"):
+        with says("a pending backward pass needs them"):
             other.eval()
         loss.backward()
         assert torch.equal(weights(model), before)
         expect_merged(model.eval())
 
 
-def test_a_due_merge_reaches_the_weights_after_the_backward_pass() -> None:
+def test_an_idle_model_keeps_the_weights_that_a_backward_pass_needs() -> None:
     use(STRATEGIES[0])
     model = train(ddp(), 4)
     before, loss = weights(model), model.module.a.square().sum()
     loss.backward(retain_graph=True)
-    train(ddp(), 62)  # merges the idle model
+    train(ddp(), 62)  # would merge the idle model
     loss.backward()
-    assert torch.equal(model.module.a.grad, 4 * before[0]) and is_common(weights(model)[1])
+    assert torch.equal(model.module.a.grad, 4 * before[0]) and torch.equal(weights(model), before)
     expect_merged(model.eval())
+
+
+def test_a_pending_backward_pass_of_a_waiting_rank() -> None:
+    use(STRATEGIES[0])
+    model = train(ddp(), 4)
+    before, loss = weights(model), model.module.a.square().sum() if GROUP else None
+    with says("on some rank"):
+        if RANK == 0:
+            model.state_dict()
+        dist.barrier()
+    assert torch.equal(weights(model), before)
+    del loss
+    expect_merged(train(model, 4).eval())
 
 
 def test_skipped_and_frequent_merges_are_reported() -> None:

@@ -43,20 +43,15 @@ _PRIVATE = {
 _FSDP, _STATE_DICT = "torch.distributed.fsdp._fully_shard", "torch.distributed.checkpoint.state_dict"
 # Only --strategy imports these modules.  It looks up all of them before the program starts.
 _PRIVATE_FOR_GROUPS = {
-    "ddp_after_forward": "torch.nn.parallel:DistributedDataParallel._post_forward",
     "ddp_before_forward": "torch.nn.parallel:DistributedDataParallel._pre_forward",
     "ddp_broadcast_buffers": "torch.nn.parallel:DistributedDataParallel._distributed_broadcast_coalesced",
     "ddp_update_group": "torch.nn.parallel:DistributedDataParallel._update_process_group",
-    "find_tensors": "torch.nn.parallel.distributed:_find_tensors",
     "fsdp_after_backward": f"{_FSDP}._fsdp_state:FSDPState._root_post_backward_final_callback",
-    "fsdp_after_forward": f"{_FSDP}._fsdp_param_group:FSDPParamGroup.post_forward",
-    "fsdp_before_forward": f"{_FSDP}._fsdp_param_group:FSDPParamGroup.pre_forward",
     "fsdp_finalize_backward": f"{_FSDP}._fsdp_param_group:FSDPParamGroup.finalize_backward",
     "fsdp_local_gradient": f"{_FSDP}._fsdp_param:FSDPParam._get_grad_inner_tensor",
     "fsdp_unshard": f"{_FSDP}._fsdp_param_group:FSDPParamGroup.unshard",
     "get_optimizer_state": f"{_STATE_DICT}:_get_optim_state_dict",
     "initialize_optimizer_state": f"{_STATE_DICT}:_init_optim_state",
-    "keeps_graph": "torch:_C._autograd._get_current_graph_task_keep_graph",
     "reference_count": "torch:Tensor._use_count",
     "set_optimizer_state": f"{_STATE_DICT}:_load_optim_state_dict",
 }

@@ -44,7 +44,6 @@ class GroupedDDP:
         patch_private("register_builtin_hook", register_builtin_hook)
         patch_private("check_default_group", lambda *_: None)  # a copy works over all ranks
         patch_private("ddp_before_forward", torch.compiler.disable(self._before_forward))
-        patch_private("ddp_after_forward", torch.compiler.disable(models.end_graph))
         patch_private("ddp_broadcast_buffers", torch.compiler.disable(self._broadcast_buffers))
 
     def _create(self, original: Any, ddp: Any, *args: Any, **kwargs: Any) -> None:
@@ -76,7 +75,7 @@ class GroupedDDP:
         for replica in replicas if ddp.will_sync_module_buffers() else ():
             replica.buffers = buffers
         for replica in replicas:
-            replica.graphs, replica.may_be_unused = self._models.graphs_of(ddp), ddp.find_unused_parameters
+            replica.may_be_unused = ddp.find_unused_parameters
         for part in ddp.module.modules():
             if isinstance(part, (torch.nn.Embedding, torch.nn.EmbeddingBag)):
                 for replica in _replicas.find(part.parameters()):
@@ -129,7 +128,6 @@ class GroupedDDP:
 
     def _before_forward(self, original: Any, ddp: Any, /, *args: Any, **kwargs: Any) -> Any:
         self._models.before_forward(torch.is_grad_enabled())
-        self._models.begin_graph(ddp)
         for replica in self._optional.get(ddp, ()) if torch.is_grad_enabled() else ():
             replica.was_trainable |= replica.parameter.requires_grad
         return original(ddp, *args, **kwargs)

@@ -27,8 +27,6 @@ class GroupedFSDP:
         if hasattr(torch.distributed.fsdp, "fully_shard"):
             _torch_internals.patch_fully_shard(self._shard)
             patch_private("fsdp_unshard", torch.compiler.disable(self._unshard))
-            patch_private("fsdp_before_forward", torch.compiler.disable(self._before_forward))
-            patch_private("fsdp_after_forward", torch.compiler.disable(models.end_graph))
             patch_private("fsdp_local_gradient", lambda original, *args: local_tensor(original(*args)))
             for key in "fsdp_after_backward", "fsdp_finalize_backward":
                 patch_private(key, self._finish)
@@ -76,7 +74,7 @@ class GroupedFSDP:
         new = [_replicas.add(parameter, name, unit) for name, parameter in _torch_internals.sharded_parameters(unit)
                if not _replicas.find([parameter]) and self._is_sharded(parameter)]
         for replica in new:
-            parameter, replica.graphs = replica.parameter, self._models.graphs_of(unit)
+            parameter = replica.parameter
             if self._models.exchange is not None and parameter.is_floating_point():
                 is_trained = parameter.requires_grad  # it may be unfrozen later
                 parameter.requires_grad_().register_post_accumulate_grad_hook(self._add)  # type: ignore[no-untyped-call]
@@ -85,12 +83,11 @@ class GroupedFSDP:
             self._groups.copy_from_first_group([replica.values for replica in new], [None] * len(new))
         if self._models.exchange is not None and is_in_backward():
             self._models.exchange.prepare(_replicas.find(parameter for _, parameter in _torch_internals.sharded_parameters(unit)))
+        if self._models.has_rounds and (torch.is_grad_enabled() or is_in_backward()):
+            for replica in _replicas.find(parameter for _, parameter in _torch_internals.sharded_parameters(unit)):
+                replica.is_gathered = not is_in_backward()
         self._models.before_forward(torch.is_grad_enabled())
         return original(unit, *args, **kwargs)
-
-    def _before_forward(self, original: Any, unit: Any, *args: Any) -> Any:
-        self._models.begin_graph(unit)
-        return original(unit, *args)
 
     def _add(self, parameter: torch.Tensor) -> None:
         """FSDP2 calls it on the stream that writes the gradient, which differs between modules."""

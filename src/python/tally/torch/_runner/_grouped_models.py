@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import functools
 import time
 import weakref
 from typing import Any
@@ -10,10 +9,8 @@ from typing import Any
 import torch
 from torch.nn import Module
 
-from tally.torch._backend._work import is_in_backward
 from tally.torch._runner import _invariants, _replicas
 from tally.torch._runner._checks import Checks
-from tally.torch._runner._graphs import Graphs
 from tally.torch._runner._groups import Groups
 from tally.torch._runner._local_steps import LocalSteps
 from tally.torch._runner._peer_exchange import PeerExchange
@@ -36,13 +33,12 @@ class GroupedModels:
         self.groups, self.local, self.checks = groups, local, checks
         self.weight_check = _invariants.WeightCheck(groups, checks)
         self.is_exact = self.has_plain = False
-        self._graphs: weakref.WeakKeyDictionary[Any, Graphs] = weakref.WeakKeyDictionary()
         self.exchange: PeerExchange | None = None
         self.count, self.exchanges, self.waited = 0, 0, 0.0
         self.modules: weakref.WeakSet[Module] = weakref.WeakSet()
         self._updates, self._is_in_use = _invariants.UpdateCheck(checks), False
-        patch(Module, "state_dict", functools.partial(self._use, True))
-        patch(Module, "__getstate__", functools.partial(self._use, True))
+        patch(Module, "state_dict", self._use)
+        patch(Module, "__getstate__", self._use)
         patch(Module, "train", self._train)
         patch(Module, "load_state_dict", self._load)
 
@@ -56,10 +52,10 @@ class GroupedModels:
         self.modules.update(model.modules())
         self.count += 1
 
-    def _use(self, saves: bool, original: Any, module: Module, *args: Any, **kwargs: Any) -> Any:
+    def _use(self, original: Any, module: Module, *args: Any, **kwargs: Any) -> Any:
         if torch.compiler.is_compiling() or self._is_in_use or module not in self.modules:
             return original(module, *args, **kwargs)
-        self.local.before_use(saves)
+        self.local.before_use()
         self._is_in_use = True  # the call reaches all submodules
         try:
             return original(module, *args, **kwargs)
@@ -67,10 +63,9 @@ class GroupedModels:
             self._is_in_use = False
 
     def _train(self, original: Any, module: Module, mode: bool = True) -> Any:
-        return original(module, mode) if mode else self._use(False, original, module, mode)
+        return original(module, mode) if mode else self._use(original, module, mode)
 
     def _load(self, original: Any, module: Module, *args: Any, **kwargs: Any) -> Any:
-        _replicas.apply_deferred(_replicas.find(module.parameters()))
         self.local.has_loaded |= any(part in self.modules for part in module.modules())
         return original(module, *args, **kwargs)
 
@@ -80,23 +75,7 @@ class GroupedModels:
             self.local.pauses.before_training()
             self._updates.before_forward()
         elif self.has_rounds:
-            self.local.before_use(saves=False)
-
-    def graphs_of(self, model: object) -> Graphs:
-        """Returns those of a DDP model or of an FSDP2 unit."""
-        if model not in self._graphs:
-            self._graphs[model] = Graphs()
-        return self._graphs[model]
-
-    def begin_graph(self, model: object) -> None:
-        """Precedes the computation of a forward pass.  Activation checkpointing repeats it in the backward pass."""
-        self.graphs_of(model).is_recording = self.has_rounds and torch.is_grad_enabled() and not is_in_backward()
-
-    def end_graph(self, original: Any, model: object, *args: Any) -> Any:
-        """Replaces the function that returns the output of a forward pass."""
-        output = original(model, *args)
-        self.graphs_of(model).after_forward(output)
-        return output
+            self.local.before_use(is_pass=True)
 
     def finish_exchange(self, replicas: list[_replicas.Replica]) -> None:
         """Waits for the gradients of the other groups."""

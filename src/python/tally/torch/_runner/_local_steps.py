@@ -1,9 +1,8 @@
 """Keeps the rounds of all trained parameters, whatever the program does with its optimizers, and merges them.
 
 A merge on demand is skipped, with a message, if another rank trains on or is late by 10 s plus two rounds, if a backward
-pass is pending, if the program has changed the weights since the last step, or inside a forward pass or an optimizer step.
-A call that comes in every step or every other is skipped silently.  A round or merge that falls due while a backward pass
-needs a weight is added to that weight afterwards.
+pass needs the weights, or if the program has changed them since the last step.  A call inside an optimizer step, or in
+every step or every other, is skipped silently.
 """
 
 from __future__ import annotations
@@ -34,7 +33,7 @@ from tally.torch._runner._rounds import Rounds
 from tally.torch._runner._strategy import Strategy
 
 _NEW_ROUND = "the checkpoint does not have the state of every rank, so the groups start a new round from its weights"
-_PENDING = "a pending backward pass needs {}; if none follows, compute under torch.no_grad()"
+_PENDING = "a pending backward pass needs them; if none follows, compute under torch.no_grad()"
 _CHANGED = "the program has changed the weights since the last step, as by clipping them or by loading their moving average"
 # A run of unknown length may be short.  A model whose messages stay below about 60 kB begins with the density for that.
 _SHORT_STEPS, _SMALL_WEIGHTS = 150, 1 << 20
@@ -91,7 +90,6 @@ class LocalSteps:
     def before_step(self, optimizer: Optimizer, replicas: list[Replica], strategy: Strategy, taken: int) -> None:
         """Gives rounds to the parameters of a step, which the optimizer has updated so many times.  Collective."""
         _invariants.check_no_graph_capture(self._checks)
-        _replicas.apply_deferred()
         earlier = next(iter(_rounds_of(replicas)), None)
         states = [self.loaded.pop(o) for o in list(self.loaded) if o is optimizer or o.param_groups is optimizer.param_groups]
         saved = max(states, key=len, default=None)  # a wrapper leaves loading to the optimizer inside it
@@ -216,8 +214,7 @@ class LocalSteps:
     def before_wrapping(self, replicas: list[Replica]) -> None:
         """DDP is about to overwrite these parameters with those of the first group.  Collective."""
         self.pauses.before_collective(waits=True)
-        self._merge_unchanged(list(_rounds_of(replicas)))
-        _replicas.apply_deferred(replicas)
+        self._merge_unchanged(list(_rounds_of(replicas)), is_last=True)
         self._close(_rounds_of(replicas))
         self.close_freed()
 
@@ -246,56 +243,43 @@ class LocalSteps:
         self._merges += 1
         self._merge_seconds += time.monotonic() - begin
 
-    def _merge_unchanged(self, among: list[Rounds] | None = None) -> None:
+    def _merge_unchanged(self, among: list[Rounds] | None = None, is_last: bool = False) -> None:
         holders = list(_replicas.held)  # no model is freed meanwhile
         chosen = [rounds for rounds in (self._all if among is None else among) if rounds.steps or rounds.unmerged]
-        refused = _on_any_rank([not (dist.is_initialized() and rounds.is_unchanged()) for rounds in chosen])
+        refused = _on_any_rank([not (dist.is_initialized() and r.is_unchanged()) or r.awaits_backward() and not is_last for r in chosen])
         self._merge([rounds for rounds, is_refused in zip(chosen, refused) if not is_refused])
         del holders
 
     def _unmerged(self) -> int:
         return max((rounds.unmerged for rounds in self._all), default=0)
 
-    def before_use(self, saves: bool = True) -> None:
-        """This rank saves or evaluates.  The merge comes first, or the user is told why not."""
-        self._late, deferred = 0, _replicas.apply_deferred()
-        if not self.merges_on_use:
+    def before_use(self, is_pass: bool = False) -> None:
+        """This rank saves, evaluates, or begins a pass without gradients.  The merge comes first, or the user is told why not."""
+        self._late = 0
+        if not self.merges_on_use or self._is_stepping or not self.pauses.may_wait():
             return
-        if self.pauses.may_wait():
-            self._request_merge(saves)
-        elif deferred and saves:
-            self._reports.skipped(self.clock, _PENDING.format(deferred[0].name))
-
-    def _request_merge(self, saves: bool) -> None:
         due = [rounds for rounds in self._all if rounds.replicas and (rounds.steps or rounds.unmerged)]
-        unmerged = [replica for rounds in due if rounds.unmerged for replica in rounds.replicas]
         cost = sum(rounds.strategy.merge_cost for rounds in due if rounds.unmerged)
         reason, rank = None, 0
-        if self._is_stepping or any(replica.graphs.is_recording for rounds in due for replica in rounds.replicas):
-            # Here eval() and passes without gradients are a part of training.
-            reason = "a forward pass or an optimizer step is running" if saves else None
-        elif needed := next((replica for replica in unmerged if replica.awaits_backward), None):
-            reason = _PENDING.format(needed.name)
+        if any(rounds.awaits_backward() for rounds in due):
+            reason = None if is_pass else _PENDING  # activation checkpointing runs such passes during training
         elif not any(rounds.is_unchanged() for rounds in due):
             reason = _CHANGED
         elif self.pauses.request():
-            rank = self.pauses.requester
-            if any(rounds.replicas and rounds.unmerged for rounds in due):
-                reason = _CHANGED
-            elif cost:
-                self._reports.merged(self.clock, cost, rank)
+            reason, rank = f"on some rank, {_CHANGED}, or {_PENDING}", self.pauses.requester
         else:
             rank = self.pauses.requester
             reason = (f"rank {rank} evaluates or saves while other ranks go on; a barrier of all ranks after that code lets "
                       "them merge first")
-        if reason and unmerged:
+        if not any(rounds.replicas and rounds.unmerged for rounds in due):
+            self._reports.merged(self.clock, cost, rank)
+        elif reason:
             self._reports.skipped(self.clock, reason, rank)
 
     def finish(self) -> None:
         """Ends the last round once all ranks are here.  Collective."""
         self.pauses.is_open, self._late = False, self._unmerged()
-        self._merge_unchanged()
-        _replicas.apply_deferred(_replicas.everything())
+        self._merge_unchanged(is_last=True)
 
     def close(self, warn: Callable[[str], None]) -> None:
         """Says what the program has not seen, and completes the records.  Collective."""

@@ -39,7 +39,7 @@ class MergeReports:
 
     def merged(self, step: int, cost: float, rank: int) -> None:
         """Counts a merge that has sent about as much as the rounds of ``cost`` steps."""
-        self._merges, self._cost = self._merges + 1, self._cost + cost
+        self._merges, self._cost = self._merges + bool(cost), self._cost + cost
         if self._merges >= _MIN_MERGES and self._cost > step and not self._has_reported_cost:
             self._has_reported_cost = True
             say(f"the program has caused {self._merges} merges of the whole model in {step} steps, the last at {_call_site()}; "

@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-import contextlib
 import dataclasses
 import weakref
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
 import torch
 
-from tally.torch._runner._graphs import Graphs
 from tally.torch._torch_internals import local_tensor, private
 
 
@@ -33,14 +31,13 @@ class Replica:
     is_sparse: bool = False  # an embedding with sparse gradients
     may_be_unused: bool = False  # so only some groups may have a gradient
     was_trainable: bool = False  # in a forward pass since its last step; kept only if it may be unused
-    graphs: Graphs = dataclasses.field(default_factory=Graphs)  # of its model
+    is_gathered: bool = False  # by FSDP2, for a forward pass whose backward pass has not come
     references: float = float("inf")  # that PyTorch had to the parameter after its last update
-    deferred: tuple[torch.Tensor, torch.Tensor] | None = None  # merged values that the parameter lacks, and its own then
 
     @property
     def values(self) -> torch.Tensor:
-        """This rank's part of what the optimizer updates, or the copy that takes a merge in its place."""
-        return self.deferred[0] if self.deferred else local_values(self.parameter if self.master is None else self.master)
+        """This rank's part of what the optimizer updates.  Through ``.data``, so that a write fails no backward pass."""
+        return local_values(self.parameter if self.master is None else self.master).data
 
     @property
     def is_trained(self) -> bool:
@@ -49,14 +46,13 @@ class Replica:
 
     @property
     def awaits_backward(self) -> bool:
-        """Whether a graph needs its present values.  The references reveal graphs that were recorded outside its model."""
-        return bool(self.graphs.pending) or private("reference_count")(self.parameter) > self.references
+        """Whether a graph needs its present values.  One that has saved the parameter, or a view of it, refers to it."""
+        return self.is_gathered or private("reference_count")(self.parameter) > self.references
 
 
 # By id: a weak reference to a parameter would keep torch.utils.swap_tensors from converting it.
 _by_id: weakref.WeakValueDictionary[int, Replica] = weakref.WeakValueDictionary()
 held: weakref.WeakKeyDictionary[Any, list[Replica]] = weakref.WeakKeyDictionary()
-_deferred: weakref.WeakSet[Replica] = weakref.WeakSet()
 next_key = 0
 
 
@@ -113,33 +109,7 @@ def adopt_masters(tensors: Sequence[torch.Tensor], direct: Sequence[Replica]) ->
 def after_update(replicas: Sequence[Replica]) -> None:
     """Follows an optimizer's step, after which no earlier graph of the updated parameters is valid."""
     for replica in [r for r in replicas if r.parameter.grad is not None] or replicas:  # it may have cleared all gradients
-        replica.graphs.pending.clear()
-        replica.references = private("reference_count")(replica.parameter)
-    apply_deferred()
-
-
-@contextlib.contextmanager
-def writing(replicas: Sequence[Replica]) -> Iterator[None]:
-    """Allows writes to ``values``.  A parameter that a backward pass needs gets them in :func:`apply_deferred`."""
-    for replica in replicas:
-        if replica.master is None and not replica.deferred and replica.awaits_backward:
-            replica.deferred = replica.values.clone(), replica.values.clone()
-            _deferred.add(replica)
-    yield
-    for replica in replicas:
-        if replica.master is not None and not replica.awaits_backward:  # otherwise the program's own copying follows
-            local_values(replica.parameter).copy_(replica.values)
-
-
-def apply_deferred(forced: Sequence[Replica] = ()) -> list[Replica]:
-    """Adds deferred merges to the parameters that are ``forced`` or no longer needed, and returns the others."""
-    for replica in list(_deferred):
-        if replica.deferred and (not replica.awaits_backward or replica in forced):
-            (merged, earlier), replica.deferred = replica.deferred, None
-            _deferred.remove(replica)
-            if not torch.equal(merged, earlier):
-                replica.values.sub_(earlier.to(replica.values)).add_(merged.to(replica.values))
-    return sorted(_deferred, key=lambda r: r.key)
+        replica.is_gathered, replica.references = False, private("reference_count")(replica.parameter)
 
 
 def local_values(tensor: Any) -> torch.Tensor:

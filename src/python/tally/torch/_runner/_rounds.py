@@ -19,7 +19,7 @@ from tally.torch._consensus import compare
 from tally.torch._flat import FlatWeights, check_precision
 from tally.torch._runner._groups import Groups
 from tally.torch._runner._invariants import MergeCheck, sample
-from tally.torch._runner._replicas import Replica, is_copy, local_values, writing
+from tally.torch._runner._replicas import Replica, is_copy, local_values
 from tally.torch._runner._strategy import Strategy
 
 # Points in weight space from which MADGRAD, schedule-free optimizers, Prodigy and Lookahead compute the weights.
@@ -40,7 +40,7 @@ def _weights_in_state(optimizer: Optimizer, replicas: Sequence[Replica]) -> list
 
 
 class Rounds:
-    """All methods but :meth:`state_dict` and :meth:`is_unchanged` are collective.
+    """All methods but :meth:`state_dict`, :meth:`is_unchanged` and :meth:`awaits_backward` are collective.
 
     Attributes:
         replicas: Empty once this rank has freed their model.
@@ -85,10 +85,12 @@ class Rounds:
                   for copy, parameter in _weights_in_state(optimizer, self.replicas)}
         for copy, weights in copies.values():
             copy.sub_(weights.to(copy.device))
-        with writing(self.replicas):
-            for replica, part in zip(self._mine, self._flat.parts):
-                replica.values.copy_(part.view(replica.values.shape))
-            self._groups.share([r.values for r in self.replicas], [r.owner for r in self.replicas])
+        for replica, part in zip(self._mine, self._flat.parts):
+            replica.values.copy_(part.view(replica.values.shape))
+        self._groups.share([r.values for r in self.replicas], [r.owner for r in self.replicas])
+        for replica in self.replicas:
+            if replica.master is not None:
+                local_values(replica.parameter).data.copy_(replica.values)
         for copy, weights in copies.values():
             copy.add_(weights.to(copy.device))
         self.check.after_merge(sample(self.replicas))
@@ -120,6 +122,10 @@ class Rounds:
     def is_unchanged(self) -> bool:
         """Returns whether the model exists and has the weights that training has left, not, say, their moving average."""
         return bool(self.replicas) and torch.equal(sample(self.replicas).cpu(), self.check.latest.cpu())
+
+    def awaits_backward(self) -> bool:
+        """Returns whether a merge would change weights that a backward pass needs."""
+        return bool(self.unmerged) and any(replica.awaits_backward for replica in self.replicas)
 
     def merge(self) -> None:
         """Ends the round like the last one of ``tally train``: all groups get the same weights, with the work of all."""
