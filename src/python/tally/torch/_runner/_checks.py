@@ -21,10 +21,10 @@ class Checks:
         """Whether checks should run at all."""
         return self.mode != "off"
 
-    def report(self, kind: str, message: str, is_proof: bool = False) -> None:
-        """A finding is only a suspicion if a correct program could cause it too."""
-        if self.mode == "strict" or is_proof and self.mode == "on":
-            raise TallyError(f"{message} (to continue anyway, pass --checks warn or --checks off)")
+    def report(self, kind: str, message: str) -> None:
+        """A correct program could cause any finding too, so only ``strict`` ends the job."""
+        if self.mode == "strict":
+            raise TallyError(f"{message} (to continue anyway, remove --checks strict)")
         self.advise(kind, message)
 
     def advise(self, kind: str, message: str) -> None:

@@ -74,8 +74,9 @@ class GroupedDDP:
         replicas, buffers = _replicas.find(named.values()), functools.partial(_buffers, weakref.ref(ddp.module), ignored)
         for replica in replicas if ddp.will_sync_module_buffers() else ():
             replica.buffers = buffers
+        frozen = [replica for replica in replicas if not replica.parameter.requires_grad]
         for replica in replicas:
-            replica.may_be_unused = ddp.find_unused_parameters
+            replica.may_be_unused, replica.left_out = ddp.find_unused_parameters, frozen if replica.parameter.requires_grad else ()
         for part in ddp.module.modules():
             if isinstance(part, (torch.nn.Embedding, torch.nn.EmbeddingBag)):
                 for replica in _replicas.find(part.parameters()):

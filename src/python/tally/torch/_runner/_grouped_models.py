@@ -9,6 +9,8 @@ from typing import Any
 import torch
 from torch.nn import Module
 
+from tally._comm import default
+from tally.torch._backend._process_group import start_maximum
 from tally.torch._runner import _invariants, _replicas
 from tally.torch._runner._checks import Checks
 from tally.torch._runner._groups import Groups
@@ -31,7 +33,6 @@ class GroupedModels:
 
     def __init__(self, groups: Groups, local: LocalSteps, checks: Checks) -> None:
         self.groups, self.local, self.checks = groups, local, checks
-        self.weight_check = _invariants.WeightCheck(groups, checks)
         self.is_exact = self.has_plain = False
         self.exchange: PeerExchange | None = None
         self.count, self.exchanges, self.waited = 0, 0, 0.0
@@ -81,8 +82,9 @@ class GroupedModels:
         """Waits for the gradients of the other groups."""
         if self.exchange is not None:
             begin = time.perf_counter()
-            self.weight_check.before_exchange()
+            start_maximum(default().world.everyone, [0])  # a rank that has called a collective instead gets an error
             self.exchange.finish(replicas)
-            self.weight_check.after_exchange()
+            if replicas:
+                _invariants.compare_weights(replicas, self.groups, self.checks)
             self.waited += time.perf_counter() - begin
             self.exchanges += 1

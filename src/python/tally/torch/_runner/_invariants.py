@@ -12,7 +12,6 @@ from torch import Tensor
 from tally._comm import default
 from tally._library import TallyError
 from tally.torch._backend._process_group import start_maximum
-from tally.torch._backend._work import Work
 from tally.torch._runner import _replicas
 from tally.torch._runner._checks import Checks
 from tally.torch._runner._groups import Groups
@@ -24,8 +23,7 @@ _SAMPLED_TENSORS, _SAMPLED_VALUES = 8, 64
 _COMPARED_VALUES = 16  # of every tensor
 _MAX_RELATIVE_GAP = 0.01  # different processors round differently
 _MAX_UNEXCHANGED_GAP = 1e-5
-_EARLY_COMPARISONS = 8, 32  # exchanges of the job, and of each later model
-_ANNOUNCEMENT_DELAY = 2  # exchanges until all ranks know that one wants a comparison
+_EARLY_COMPARISONS = 2, 8, 32  # exchanges of a model
 _SUSPICIONS = 3  # before an observation counts
 
 
@@ -51,9 +49,9 @@ def is_capturing() -> bool:
 
 def check_no_graph_capture(checks: Checks) -> None:
     """A replayed graph runs no Python code."""
-    if is_capturing():
-        checks.report("capture", "the program captures a CUDA graph of a step whose replays would exchange nothing between the "
-                      "groups: use diloco or sparseloco, and leave optimizer.step() out of the graph", is_proof=True)
+    if checks.mode in ("on", "strict") and is_capturing():
+        raise TallyError("the program captures a CUDA graph of a step whose replays would exchange nothing between the groups: "
+                         "use diloco or sparseloco, and leave optimizer.step() out of the graph")
 
 
 # ---- the groups are in the same collective ----
@@ -67,69 +65,27 @@ def check_same_step(steps: int, timeout: float = math.inf) -> None:
 
 # ---- the groups agree ----
 
-class WeightCheck:
-    """Now and then compares the weights of groups that exchange every gradient.
-
-    It communicates only in the backward pass, since DDP does not require all ranks to call their optimizers.
-    """
-
-    def __init__(self, groups: Groups, checks: Checks) -> None:
-        self._groups, self._checks = groups, checks
-        self._keys: list[int] = []  # of the replicas that some peer may still have
-        self._next_key = self._exchanges = 0
-        self._newest_key = self._exchanges_of_newest = 0  # of the model that was wrapped last
-        self._unexchanged: weakref.WeakSet[Replica] = weakref.WeakSet()
-        self._wants_comparison = False
-        self._announcements: list[Work] = []
-        self._findings: dict[str, str] = {}
-
-    def before_exchange(self) -> None:
-        """Puts an exchange into the order of the program's collectives.  Does not wait: a rank that has called another
-        collective instead gets the error."""
-        self._announcements.append(start_maximum(default().world.everyone, [True, self._wants_comparison, 0]))
-        self._wants_comparison = False
-
-    def after_exchange(self) -> None:
-        """Reads the announcement of the exchange before, which has arrived by now.  Collective."""
-        self._exchanges += 1
-        self._exchanges_of_newest = self._exchanges_of_newest + 1 if self._newest_key == _replicas.next_key else 1
-        self._newest_key = _replicas.next_key
-        if self._exchanges_of_newest + _ANNOUNCEMENT_DELAY in _EARLY_COMPARISONS:
-            self._wants_comparison = True
-        is_wanted = len(self._announcements) > 1 and bool(self._announcements.pop(0).result()[0][1])
-        if self._checks.enabled and (is_wanted or self._exchanges in _EARLY_COMPARISONS or self._exchanges % 100 == 0):
-            self._compare()
-
-    def after_step(self, replicas: Sequence[Replica]) -> None:
-        """Reports outside of autograd.  A gradient that no exchange has seen is no finding: the program may reduce it."""
-        for replica in replicas:
-            if not replica.is_exchanged and replica.parameter.grad is not None and replica not in self._unexchanged:
-                self._unexchanged.add(replica)
-                self._wants_comparison = True
-        while self._findings:
-            self._checks.report(*self._findings.popitem())
-
-    def _compare(self) -> None:
-        keys, self._next_key = [*self._keys, *range(self._next_key, _replicas.next_key)], _replicas.next_key
-        replicas = {r.key: r for r in _replicas.everything() if not r.is_renormalized and not r.values.is_meta}
-        bounds = torch.full((len(keys), 2, _COMPARED_VALUES), -math.inf, dtype=torch.float32, device="cpu")
-        for key, row in zip(keys, bounds):
-            if key in replicas:
-                values = _sample_of(replicas[key].values, _COMPARED_VALUES)[:_COMPARED_VALUES].cpu().nan_to_num(0, 0, 0)
-                row.zero_()[:, :len(values)] = torch.stack([values, -values])
-        self._groups.peers.allreduce([bounds], op=torch.distributed.ReduceOp.MAX).wait()
-        self._keys = [key for key, exists in zip(keys, bounds[:, 0, 0].isfinite().tolist()) if exists]
-        for key, gap in zip(keys, (bounds.sum(1).norm(dim=1) / bounds[:, 0].norm(dim=1)).tolist()):
-            if (replica := replicas.get(key)) is None:
-                continue
-            if not replica.is_exchanged and replica in self._unexchanged and gap > _MAX_UNEXCHANGED_GAP:
-                self._findings.setdefault("unexchanged", (
-                    f"{replica.name} is trained, but its gradient is not exchanged, so it differs between the groups: it was "
-                    "unfrozen after DDP's construction, or the step has used no_sync(), the python_reducer or the unwrapped module"))
-            elif replica.is_exchanged and gap > _MAX_RELATIVE_GAP:
-                self._findings.setdefault("different", (
-                    f"{replica.name} differs between the groups after {self._exchanges} exchanges of gradients: they may use "
-                    "different learning rates, or only some of them have changed or loaded weights"))
+def compare_weights(exchanged: Sequence[Replica], groups: Groups, checks: Checks) -> None:
+    """Follows an exchange, and now and then compares the weights of its model.  The count of the exchanges decides when,
+    since DDP requires nothing else to be the same on all ranks.  Collective."""
+    first = min(exchanged, key=lambda replica: replica.key)
+    first.exchanges += 1
+    if not checks.enabled or first.exchanges not in _EARLY_COMPARISONS and first.exchanges % 100:
+        return
+    replicas = sorted({*exchanged, *first.left_out}, key=lambda replica: replica.key)
+    bounds = torch.zeros(len(replicas), 2, _COMPARED_VALUES, dtype=torch.float32, device="cpu")
+    for replica, row in zip(replicas, bounds):
+        if not replica.is_renormalized and replica.parameter.requires_grad:
+            values = _sample_of(replica.values, _COMPARED_VALUES)[:_COMPARED_VALUES].cpu().nan_to_num(0, 0, 0)
+            row[:, :len(values)] = torch.stack([values, -values])
+    groups.peers.allreduce([bounds], op=torch.distributed.ReduceOp.MAX).wait()
+    for replica, gap in zip(replicas, (bounds.sum(1).norm(dim=1) / bounds[:, 0].norm(dim=1)).tolist()):
+        if not replica.is_exchanged and gap > _MAX_UNEXCHANGED_GAP:
+            checks.report("unexchanged", f"{replica.name} is trained, but its gradient is not exchanged, so it differs between "
+                          "the groups: it was unfrozen after DDP's construction")
+        elif gap > _MAX_RELATIVE_GAP:
+            checks.report("different", f"{replica.name} differs between the groups after {first.exchanges} exchanges of gradients: "
+                          "they may use different learning rates, or only some of them have changed or loaded weights")
 
 
 # ---- every trained parameter has rounds ----

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import itertools
 import weakref
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any
@@ -25,6 +26,8 @@ class Replica:
     master: torch.Tensor | None = None  # a copy that the optimizer updates in its place
     rounds: Any = None
     cohort: int = 0  # replicas of different cohorts do not share their rounds
+    exchanges: int = 0  # counted for the first parameter of a model
+    left_out: Sequence[Replica] = ()  # the parameters of its model that were frozen when DDP was constructed
     is_exchanged: bool = False
     is_repeated: bool = False  # a backward pass has produced its gradient in several parts
     is_renormalized: bool = False  # the forward pass changes the rows that this rank looks up
@@ -53,14 +56,12 @@ class Replica:
 # By id: a weak reference to a parameter would keep torch.utils.swap_tensors from converting it.
 _by_id: weakref.WeakValueDictionary[int, Replica] = weakref.WeakValueDictionary()
 held: weakref.WeakKeyDictionary[Any, list[Replica]] = weakref.WeakKeyDictionary()
-next_key = 0
+_keys = itertools.count()
 
 
 def add(parameter: torch.Tensor, name: str, holder: object) -> Replica:
     """Returns a new record, which lives as long as ``holder``."""
-    global next_key
-    replica = _by_id[id(parameter)] = Replica(parameter, name, weakref.ref(holder), next_key)
-    next_key += 1
+    replica = _by_id[id(parameter)] = Replica(parameter, name, weakref.ref(holder), next(_keys))
     held.setdefault(holder, []).append(replica)
     return replica
 

@@ -136,7 +136,6 @@ class TwoLevels:
         self._taken[optimizer] = self._taken.get(optimizer, 0) + 1
         if self.strategy.every:
             return self._local.after_step(replicas, self._began.get(optimizer, self._local.clock))
-        self._models.weight_check.after_step(replicas)
         if self._is_choosing and self._models.exchanges and self._timed in (None, optimizer):
             self._time_step(optimizer)
 
