@@ -2,23 +2,18 @@
 
 from __future__ import annotations
 
-import math
 import weakref
 from collections.abc import Sequence
 
 import torch
 from torch import Tensor
 
-from tally._comm import default
 from tally._library import TallyError
-from tally.torch._backend._process_group import start_maximum
 from tally.torch._runner import _replicas
 from tally.torch._runner._checks import Checks
 from tally.torch._runner._groups import Groups
 from tally.torch._runner._replicas import Replica
 
-UNEQUAL_STEPS = ("all groups must take the same number of steps and call the same collectives between them; a decision "
-                 "such as early stopping must use a value that all ranks share (no setting of --checks can continue here)")
 _SAMPLED_TENSORS, _SAMPLED_VALUES = 8, 64
 _COMPARED_VALUES = 16  # of every tensor
 _MAX_RELATIVE_GAP = 0.01  # different processors round differently
@@ -52,15 +47,6 @@ def check_no_graph_capture(checks: Checks) -> None:
     if checks.mode in ("on", "strict") and is_capturing():
         raise TallyError("the program captures a CUDA graph of a step whose replays would exchange nothing between the groups: "
                          "use diloco or sparseloco, and leave optimizer.step() out of the graph")
-
-
-# ---- the groups are in the same collective ----
-
-def check_same_step(steps: int, timeout: float = math.inf) -> None:
-    """Waits for all ranks, which must have taken so many steps."""
-    is_training, highest, negated_lowest = start_maximum(default().world.everyone, [False, steps, -steps], timeout).result()[0]
-    if is_training or highest != -negated_lowest:
-        raise TallyError(f"rank {default().rank} has stopped training after {steps} steps, unlike another rank: {UNEQUAL_STEPS}")
 
 
 # ---- the groups agree ----

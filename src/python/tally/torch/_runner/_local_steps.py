@@ -234,7 +234,6 @@ class LocalSteps:
     def _merge(self, chosen: list[Rounds]) -> None:
         if not chosen:
             return
-        _invariants.check_same_step(self.clock, self._options["timeout"] or float("inf"))
         begin = time.monotonic()
         for rounds in chosen:
             rounds.merge()

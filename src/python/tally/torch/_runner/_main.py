@@ -25,10 +25,13 @@ from tally._library import LIBRARY, TallyError
 from tally._plugins import load_plugin
 from tally.torch._method import RECORDS
 from tally.torch._runner import _checks, _program
+from tally.torch._runner._merge_reports import call_site
 from tally.torch._runner._strategy import Strategy
 
 _EXCHANGE_OPTIONS = ("exchange", "codec", "aggregate", "bucket", "seed")
 _MIX_OPTIONS = ("mix.every", "mix.overlap", "mix.rate", "outer")
+_UNEQUAL_CALLS = ("all groups must call the same collectives in the same order, and under local steps the same optimizers; a "
+                  "decision such as early stopping must use a value that all ranks share")
 
 
 def _seconds(text: str) -> float:
@@ -70,8 +73,8 @@ def _parser() -> argparse.ArgumentParser:
         "groups after the last (default: those of Trainer or Lightning)")
     add("--merge", choices=("use", "end"), help="local steps: merge the groups whenever the program evaluates or "
         "saves, or only at the end (default: use)")
-    add("--checks", choices=_checks.MODES, default="on", help="checks that the ranks train one model; on: proof of a wrong "
-        "result ends the job, and a suspicion is a warning; strict: both end it; warn: neither does (default: on)")
+    add("--checks", choices=_checks.MODES, default="on", help="checks that the ranks train one model; on: a finding is a "
+        "warning; strict: it ends the job; warn and off also allow a CUDA graph that captures an exchange (default: on)")
     grouping = parser.add_mutually_exclusive_group().add_argument
     grouping("--group-size", type=_ranks, metavar="RANKS", help="consecutive ranks that form a group (default: a host)")
     grouping("--group", type=_named_group, action="append", metavar="NAME=HOSTS", help="hosts that form one group, "
@@ -173,6 +176,17 @@ def _run_program(flags: argparse.Namespace) -> None:
             raise
 
 
+def _describe(error: BaseException, has_groups: bool) -> tuple[int, str]:
+    """Returns the exit code and the message.  Only an exception of the program's own needs a traceback."""
+    if isinstance(error, SystemExit):
+        return (error.code, f"the program exited with code {error.code}") if isinstance(error.code, int) else (1, str(error.code))
+    if not isinstance(error, TallyError):
+        return 1, "".join(traceback.format_exception(type(error), error, error.__traceback__))
+    earlier = "" if error.__suppress_context__ or not error.__context__ else _describe(error.__context__, False)[1].rstrip() + "\n"
+    cause = f"\ntally: {_UNEQUAL_CALLS}" if has_groups and error.status == TallyError.MISMATCH else ""
+    return error.status, f"{earlier}TallyError: {error} (at {call_site(error)}){cause}"
+
+
 def _end_job(comm: Comm, code: int, message: str) -> NoReturn:
     """Ends all ranks at once, as torchrun does when one of them fails."""
     sys.stdout.flush()
@@ -228,9 +242,4 @@ def main() -> None:
     except BaseException as error:
         if os.getpid() != pid:  # a forked child of the program
             raise
-        if not isinstance(error, SystemExit):
-            _end_job(comm, error.status if isinstance(error, TallyError) else 1,
-                     traceback.format_exc() + takeover.explain(error))
-        if isinstance(error.code, int):
-            _end_job(comm, error.code, f"the program exited with code {error.code}")
-        _end_job(comm, 1, str(error.code))
+        _end_job(comm, *_describe(error, _has_two_levels(flags)))

@@ -16,10 +16,11 @@ def say(message: str, rank: int = 0) -> None:
         print(f"tally: {message}\n", end="", file=sys.stderr, flush=True)
 
 
-def _call_site() -> str:
-    return next((f"{frame.f_code.co_filename.rpartition('-packages/')[2]}:{line}"
-                 for frame, line in traceback.walk_stack(sys._getframe())
-                 if str(frame.f_globals.get("__name__")).partition(".")[0] not in ("tally", "torch", "copy")), "an unknown line")
+def call_site(error: BaseException | None = None) -> str:
+    """Returns the line of the program that is running, or that has got ``error``."""
+    frames = list(traceback.walk_tb(error.__traceback__))[::-1] if error else traceback.walk_stack(sys._getframe())
+    return next((f"{frame.f_code.co_filename.rpartition('-packages/')[2]}:{line}" for frame, line in frames
+                 if str(frame.f_globals.get("__name__")).partition(".")[0] not in ("tally", "torch", "copy")), "the program's end")
 
 
 class MergeReports:
@@ -31,7 +32,7 @@ class MergeReports:
 
     def skipped(self, step: int, reason: str, rank: int = 0) -> None:
         """Reports once for each line of the program, and at most once in a step."""
-        site = _call_site()
+        site = call_site()
         if (site, reason) not in self._skipped and step != self._last_step:
             self._last_step = step
             say(f"no merge after step {step}, so the weights at {site} lack the latest work of the other groups: {reason}", rank)
@@ -42,6 +43,6 @@ class MergeReports:
         self._merges, self._cost = self._merges + bool(cost), self._cost + cost
         if self._merges >= _MIN_MERGES and self._cost > step and not self._has_reported_cost:
             self._has_reported_cost = True
-            say(f"the program has caused {self._merges} merges of the whole model in {step} steps, the last at {_call_site()}; "
+            say(f"the program has caused {self._merges} merges of the whole model in {step} steps, the last at {call_site()}; "
                 f"they send about {self._cost / step:.1f} times as much as the rounds; evaluate or save less often, "
                 "read parameters() instead of state_dict() for a moving average, or pass --merge end", rank)

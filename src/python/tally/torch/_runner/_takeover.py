@@ -21,7 +21,6 @@ from tally.torch._backend._pending import pending
 from tally.torch._runner import _cuda_fallback
 from tally.torch._runner._checks import Checks
 from tally.torch._runner._groups import Groups
-from tally.torch._runner._invariants import UNEQUAL_STEPS
 from tally.torch._runner._models import Models
 from tally.torch._runner._strategy import Strategy
 from tally.torch._torch_internals import check, patch, patch_private, private
@@ -209,8 +208,3 @@ class Takeover:
             self._models.save()
         if self._two_levels is not None:
             self._two_levels.finish()
-
-    def explain(self, error: BaseException) -> str:
-        """Returns the likely cause of collectives that do not match."""
-        is_mismatch = isinstance(error, TallyError) and error.status == TallyError.MISMATCH
-        return f"tally: {UNEQUAL_STEPS}" if is_mismatch and self._two_levels else ""

@@ -20,7 +20,7 @@ from tally._dist_optimizer import recommend
 from tally._library import TallyError
 from tally.torch._backend._pending import pending
 from tally.torch._method import unrecorded
-from tally.torch._runner import _checkpoints, _invariants, _replicas
+from tally.torch._runner import _checkpoints, _replicas
 from tally.torch._runner._checks import Checks
 from tally.torch._runner._grouped_ddp import GroupedDDP
 from tally.torch._runner._grouped_fsdp import GroupedFSDP
@@ -163,7 +163,6 @@ class TwoLevels:
         if self._local.clock > self._finished_steps:
             self._finished_steps = self._local.clock
             self._local.pauses.before_collective(waits=True)
-            _invariants.check_same_step(self._local.clock)
             self._local.finish()
 
     def _destroy(self, original: Any, group: Any = None) -> None:
