@@ -15,9 +15,11 @@ says "does not have the error feedback of every group"
 says "steps of a model were never fully merged"
 [[ $(grep -c "tally: WARNING" "$work/out") == 1 ]] || fail "the runner warns: $(grep WARNING "$work/out")"
 
-runner 4 --strategy diloco --group-size 2 --checks strict "$programs/one_model.py" "$work" && fail "unequal step counts pass"
+runner 4 --strategy diloco --group-size 2 --checks strict "$programs/one_model.py" "$work" && fail "groups that train different models pass"
 [[ $(grep -c ' passed$' "$work/out") == $(grep -c '^def test_' "$programs/one_model.py") ]] || fail "$(tail -n 40 "$work/out")"
-says "all groups must take the same number of steps"
+says "under local steps the same optimizers"
+says "TallyError: .*(at .*one_model.py:[0-9]*)"
+! grep -q Traceback "$work/out" || fail "an error of the runner has a traceback"
 says "rank 0 evaluates or saves while other ranks go on"
 
 # recorded STRATEGY PROGRAM ARGUMENT

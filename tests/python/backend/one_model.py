@@ -6,6 +6,7 @@ start at 0 and whose best value is 1.  The last case ends the job with an error.
 
 import contextlib
 import copy
+import datetime
 import gc
 import io
 import os
@@ -34,7 +35,8 @@ from tally.torch._runner._merge_reports import MergeReports
 from tally.torch._runner._strategy import Strategy
 from tally.torch._runner._two_levels import TwoLevels
 
-dist.init_process_group("gloo")
+TIMEOUT = datetime.timedelta(hours=3)
+dist.init_process_group("gloo", timeout=TIMEOUT)
 FOLDER, RANK, SIZE = sys.argv[1], dist.get_rank(), dist.get_world_size()
 GROUP = 2 * RANK // SIZE
 RUNNER = next(o for o in gc.get_objects() if type(o) is TwoLevels)
@@ -191,6 +193,56 @@ def test_rounds_are_freed_with_the_model() -> None:
         assert parameter() is None
     ddp()
     assert not RUNNER._groups.peer_comm.exchanges
+
+
+def test_a_group_that_skips_steps_takes_empty_ones() -> None:
+    def run(skips: bool, period: int, collective: Callable[[], Any]) -> Tensor:
+        model = ddp()
+        optimizer = sgd(model.parameters())
+        for step in range(20):
+            (model(X) - 1).square().mean().backward()
+            if GROUP == 0 or step not in (4, 18):  # the first is the last of a round
+                optimizer.step()
+            elif not skips:
+                model.zero_grad()
+                optimizer.step()
+            model.zero_grad()
+            if step % period == period - 1:
+                collective()
+        expect_merged(model.eval())
+        return weights(model)
+
+    for flags in STRATEGIES:
+        use(flags)
+        assert torch.equal(*(run(skips, 1, lambda: dist.all_reduce(X + 0)) for skips in (False, True)))
+        run(True, 2, lambda: dist.all_gather_object([None] * SIZE, RANK))
+        run(True, 10, dist.barrier)
+
+
+def test_a_group_stops_early() -> None:
+    for flags in STRATEGIES:
+        use(flags)
+        model = ddp()
+        optimizer = sgd(model.parameters())
+        for _ in range(1 + 2 * GROUP):
+            train(model, 7, optimizer.step).eval()
+        dist.barrier()
+        assert is_common(weights(model))
+
+
+def test_parameters_in_another_order_on_each_rank() -> None:
+    use(STRATEGIES[0])
+    results = []
+    for order in 1, (-1) ** RANK:
+        model = ddp()
+        model.module.b.data.fill_(0.5)
+        results.append(weights(train(model, 12, sgd(list(model.parameters())[::order]).step).eval()))
+    assert torch.equal(*results)
+
+
+def test_rounds_have_the_timeout_of_the_program() -> None:
+    use(STRATEGIES[0])
+    assert _replicas.find(train(ddp(), 1).parameters())[0].rounds._flat._options["timeout"] == TIMEOUT.total_seconds()
 
 
 # ---- one common model ----
@@ -409,17 +461,14 @@ def test_compiled_model_and_optimizer() -> None:
 
 # ---- violations ----
 
-def test_only_proof_ends_the_job_by_default() -> None:
-    for mode, outcomes in {"on": "warns ends", "strict": "ends ends", "warn": "warns warns", "off": "silent silent"}.items():
-        for is_proof, outcome in zip((False, True), outcomes.split()):
-            warnings: list[str] = []
-            checks = Checks(mode, warnings.append)
+def test_only_strict_checks_end_the_job() -> None:
+    refuses("--checks strict", lambda: Checks("strict").report("kind", "finding"))
+    for mode, warnings in ("on", 1), ("warn", 1), ("off", 0):
+        checks = Checks(mode)
+        with contextlib.redirect_stderr(io.StringIO()) as output:
             for _ in range(2):
-                if outcome == "ends":
-                    refuses("--checks warn", lambda: checks.report("kind", "finding", is_proof))
-                else:
-                    checks.report("kind", "finding", is_proof)
-            assert ["--checks off" in warning for warning in warnings] == [True] * (outcome == "warns")
+                checks.report("kind", "finding")
+        assert output.getvalue().count("WARNING: finding") == warnings * (RANK == 0)
 
 
 def test_violations_name_their_cause() -> None:
@@ -447,5 +496,6 @@ for name, case in list(globals().items()):
         if RANK == 0:
             print(name, "passed", flush=True)
 use(STRATEGIES[0])
-train(ddp(), 3 + 4 * GROUP)
+models = train(ddp(), 1), train(ddp(), 1)
+train(models[GROUP], 10)
 dist.barrier()

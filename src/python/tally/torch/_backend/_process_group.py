@@ -71,6 +71,10 @@ def _root(options: Any) -> int:
     return int(getattr(options, "rootRank", options or 0))
 
 
+def _waits(options: Any) -> bool:
+    return not getattr(options, "asyncOp", True)
+
+
 def _reduction(options: Any) -> tuple[int, Any]:
     """Returns the code of a reduction, and the factor of PREMUL_SUM or ``None``."""
     op = getattr(options, "reduceOp", options)
@@ -184,7 +188,7 @@ class ProcessGroup(dist.ProcessGroup):
     # ---- reductions ----
 
     def _reduce(self, kind: int, tensors: list[Tensor], options: Any, root: int) -> Work:
-        waits, (reduction, factor) = not getattr(options, "asyncOp", True), _reduction(options)
+        waits, (reduction, factor) = _waits(options), _reduction(options)
         write = kind == _ALL_REDUCE or root == self._rank
         if len(tensors) == 1 and factor is None and (dtype := _DTYPES.get(tensors[0].dtype)) and not tensors[0].is_sparse:
             return self._in_place(tensors[0], (kind, dtype, reduction, root), waits, True, write)
@@ -262,12 +266,12 @@ class ProcessGroup(dist.ProcessGroup):
 
     def broadcast(self, tensors: Any, opts: Any = None, root: Any = None) -> Work:
         tensor, source = _only(tensors), _root(root if opts is None else opts)
-        waits, sends = not getattr(opts, "asyncOp", True), source == self._rank
+        waits, sends = _waits(opts), source == self._rank
         return self._in_place(tensor, (_BROADCAST, _DTYPES.get(tensor.dtype, 0), 0, source), waits, sends, not sends)
 
     def allgather(self, outputs: Any, inputs: Any, opts: Any = None) -> Work:
         pieces = _per_rank(outputs)
-        return self._move(self._work(pieces), _ALL_GATHER, [_only(inputs)], pieces)
+        return self._move(self._work(pieces, waits=_waits(opts)), _ALL_GATHER, [_only(inputs)], pieces)
 
     def allgather_coalesced(self, output_lists: list[list[Tensor]], inputs: list[Tensor],
                             opts: Any = None) -> Work:
@@ -278,7 +282,7 @@ class ProcessGroup(dist.ProcessGroup):
 
     def allgather_into_tensor_coalesced(self, outputs: list[Tensor], inputs: list[Tensor],
                                         opts: Any = None) -> Work:
-        work = self._work(outputs)
+        work = self._work(outputs, waits=_waits(opts))
         for stacked, piece in zip(outputs, inputs):
             self._check_stacked("all_gather_into_tensor", stacked, piece)
             work.start((_ALL_GATHER, _dtype_of([piece, stacked]), 0, 0, 0),
@@ -287,24 +291,24 @@ class ProcessGroup(dist.ProcessGroup):
         return work
 
     def _allgather_base(self, stacked: Tensor, piece: Tensor, opts: Any = None) -> Work:
-        return self.allgather_into_tensor_coalesced([stacked], [piece])
+        return self.allgather_into_tensor_coalesced([stacked], [piece], opts)
 
     def gather(self, outputs: Any, inputs: Any, opts: Any = None) -> Work:
         pieces = _per_rank(outputs)
-        return self._move(self._work(pieces), _GATHER, [_only(inputs)], pieces, _root(opts))
+        return self._move(self._work(pieces, waits=_waits(opts)), _GATHER, [_only(inputs)], pieces, _root(opts))
 
     def gather_single(self, stacked: Tensor, piece: Tensor, opts: Any = None) -> Work:
         if _root(opts) != self._rank:
             return self.gather([], piece, opts)
         self._check_stacked("gather_single", stacked, piece)
-        work = self._work([stacked])
+        work = self._work([stacked], waits=_waits(opts))
         return work.start((_GATHER, _dtype_of([piece, stacked]), 0, self._rank, 0),
                           (work.buffer(piece, True, False),),
                           _split(work.buffer(stacked, False, True), [1] * self._size))
 
     def scatter(self, outputs: Any, inputs: Any, opts: Any = None) -> Work:
         result = [_only(outputs)]
-        return self._move(self._work(result), _SCATTER, _per_rank(inputs), result, _root(opts))
+        return self._move(self._work(result, waits=_waits(opts)), _SCATTER, _per_rank(inputs), result, _root(opts))
 
     def alltoall(self, outputs: list[Tensor], inputs: list[Tensor], opts: Any = None) -> Work:
         return self._move(self._work(outputs), _ALL_TO_ALL, list(inputs), list(outputs))
@@ -327,7 +331,7 @@ class ProcessGroup(dist.ProcessGroup):
 
     def barrier(self, opts: Any = None) -> Work:
         _staging.synchronize(getattr(opts, "device", None))
-        return self._work([], waits=not getattr(opts, "asyncOp", True)).start((_BARRIER, 0, 0, 0, 0), (), ())
+        return self._work([], waits=_waits(opts)).start((_BARRIER, 0, 0, 0, 0), (), ())
 
     def monitored_barrier(self, timeout: timedelta | float | None = None,
                           wait_all_ranks: bool = False) -> None:

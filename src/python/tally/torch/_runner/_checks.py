@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-
 from tally._library import TallyError
+from tally.torch._runner._merge_reports import say
 
 MODES = ("on", "strict", "warn", "off")
 
@@ -12,14 +11,9 @@ MODES = ("on", "strict", "warn", "off")
 class Checks:
     """Ends the job or warns, once for each kind of finding."""
 
-    def __init__(self, mode: str, warn: Callable[[str], None]) -> None:
-        self.mode, self._warn = mode, warn
+    def __init__(self, mode: str) -> None:
+        self.mode, self.enabled = mode, mode != "off"
         self._reported: set[str] = set()
-
-    @property
-    def enabled(self) -> bool:
-        """Whether checks should run at all."""
-        return self.mode != "off"
 
     def report(self, kind: str, message: str) -> None:
         """A correct program could cause any finding too, so only ``strict`` ends the job."""
@@ -27,8 +21,8 @@ class Checks:
             raise TallyError(f"{message} (to continue anyway, remove --checks strict)")
         self.advise(kind, message)
 
-    def advise(self, kind: str, message: str) -> None:
-        """Warns, and never ends the job."""
+    def advise(self, kind: str, message: str, rank: int = 0) -> None:
+        """Warns on one rank, and never ends the job."""
         if self.enabled and kind not in self._reported:
             self._reported.add(kind)
-            self._warn(f"{message} (--checks off disables this check)")
+            say(f"WARNING: {message} (--checks off disables this check)", rank)

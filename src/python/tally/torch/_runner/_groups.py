@@ -100,6 +100,11 @@ class Groups:
         self._timeout, self._options = timeout or dist.default_pg_timeout, options
         self._store.set_timeout(self._timeout)
 
+    @property
+    def timeout(self) -> float:
+        """The seconds after which a wait between groups fails."""
+        return min(pending().timeout or self._timeout.total_seconds(), _MAX_TIMEOUT_SECONDS)
+
     def are_in_one(self, ranks: Sequence[int]) -> bool:
         """Returns whether one group has all these ranks."""
         return any(set(ranks) <= set(members) for members in self.members)
@@ -108,8 +113,8 @@ class Groups:
         """Creates a process group inside a group, on the backend that the program asks for."""
         if not _cuda_fallback.has_accelerator():
             arguments.update(backend=dist.Backend("gloo"), backend_options=None)
-        if seconds := pending().timeout:
-            arguments["timeout"] = timedelta(seconds=min(seconds, _MAX_TIMEOUT_SECONDS))
+        if pending().timeout:
+            arguments["timeout"] = timedelta(seconds=self.timeout)
         arguments["store"] = dist.PrefixStore(str(self._generation), self._store)
         if not self._is_one_host or "GLOO_SOCKET_IFNAME" in os.environ:
             return create(**arguments)

@@ -70,10 +70,11 @@ class LocalSteps:
         clock: The steps of all optimizers.
     """
 
-    def __init__(self, groups: Groups, checks: Checks, options: Mapping[str, Any], length: int, merges_on_use: bool) -> None:
+    def __init__(self, groups: Groups, checks: Checks, options: Mapping[str, Any], length: int, merges_on_use: bool,
+                 catch_up: Callable[[int], bool]) -> None:
         self._groups, self._options, self.length, self.merges_on_use = groups, options, length, merges_on_use
         self._checks, self._reports = checks, MergeReports()
-        self.pauses = Pauses(self._merge_unchanged)
+        self.pauses = Pauses(self._merge_unchanged, lambda key: not self._is_stepping and catch_up(key))
         self.loaded: weakref.WeakKeyDictionary[Optimizer, Mapping[str, Any]] = weakref.WeakKeyDictionary()
         self.has_loaded = self._is_stepping = False
         self._all: list[Rounds] = []
@@ -93,7 +94,7 @@ class LocalSteps:
         earlier = next(iter(_rounds_of(replicas)), None)
         states = [self.loaded.pop(o) for o in list(self.loaded) if o is optimizer or o.param_groups is optimizer.param_groups]
         saved = max(states, key=len, default=None)  # a wrapper leaves loading to the optimizer inside it
-        if not self._is_stepping and self.pauses.before_step(self.has_loaded or saved is not None):
+        if not self._is_stepping and self.pauses.before_step(min(r.key for r in replicas), self.has_loaded or saved is not None):
             if not compare(default(), "the first optimizer step", repr(saved.get("cohorts") if saved else 0).encode()).same:
                 saved = {}  # as with more ranks than have saved
                 say(_NEW_ROUND)
@@ -150,6 +151,8 @@ class LocalSteps:
 
     def _open_missing(self, replicas: list[Replica], strategy: Strategy, saved: Mapping[str, Any] | None, taken: int) -> None:
         self.close_freed()
+        if not compare(default(), "the first optimizer step", repr([replica.key for replica in replicas]).encode()).same:
+            replicas = sorted(replicas, key=lambda replica: replica.key)  # the optimizer has them from a set
         states: list[Mapping[str, Any]] = [saved, *saved.get("later", [])] if saved else []
         labels = saved.get("cohorts", [0] * len(replicas)) if saved else []
         cohorts: dict[int, list[Replica]] = {}
@@ -180,7 +183,8 @@ class LocalSteps:
                                     "above all with SparseAdam or Adagrad: the update of a row that one group has looked up is "
                                     "divided by the number of groups, and compression delays it; --strategy allreduce sends "
                                     "only the rows in use")
-        self._all.append(Rounds(replicas, self._groups, strategy, numbered(self._options, self._opened)))
+        options = {**self._options, "timeout": self._groups.timeout}  # another group may validate for so long
+        self._all.append(Rounds(replicas, self._groups, strategy, numbered(options, self._opened)))
         return self._all[-1]
 
     def _restore(self, replicas: list[Replica], strategy: Strategy, state: Mapping[str, Any]) -> Rounds | None:
@@ -255,7 +259,7 @@ class LocalSteps:
     def before_use(self, is_pass: bool = False) -> None:
         """This rank saves, evaluates, or begins a pass without gradients.  The merge comes first, or the user is told why not."""
         self._late = 0
-        if not self.merges_on_use or self._is_stepping or not self.pauses.may_wait():
+        if not self.merges_on_use or self._is_stepping or not (self.pauses.is_open and self.pauses.may_wait()):
             return
         due = [rounds for rounds in self._all if rounds.replicas and (rounds.steps or rounds.unmerged)]
         cost = sum(rounds.strategy.merge_cost for rounds in due if rounds.unmerged)

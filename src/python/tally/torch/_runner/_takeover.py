@@ -5,7 +5,6 @@ from __future__ import annotations
 import argparse
 import inspect
 import os
-import sys
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
@@ -21,6 +20,7 @@ from tally.torch._backend._pending import pending
 from tally.torch._runner import _cuda_fallback
 from tally.torch._runner._checks import Checks
 from tally.torch._runner._groups import Groups
+from tally.torch._runner._merge_reports import say
 from tally.torch._runner._models import Models
 from tally.torch._runner._strategy import Strategy
 from tally.torch._torch_internals import check, patch, patch_private, private
@@ -65,7 +65,7 @@ class Takeover:
         self._comm, self._pending = default(), pending()
         self._pending.timeout = float("inf") if flags.timeout == 0 else flags.timeout
         self._flags = flags
-        self._checks = Checks(flags.checks, self._warn)
+        self._checks = Checks(flags.checks)
         self._groups: Groups | None = None
         self._two_levels: TwoLevels | None = None
         self._models = Models(flags, options, self._warn) if options else None
@@ -85,8 +85,7 @@ class Takeover:
         register_optimizer_step_pre_hook(private("disable_compiler")(lambda *args: self._before_step(*args)))
 
     def _warn(self, message: str) -> None:
-        if self._comm.rank == 0:
-            print(f"tally: WARNING: {message}\n", end="", file=sys.stderr, flush=True)
+        say(f"WARNING: {message}")
 
     def use_two_levels(self, strategy: Strategy | None, monitoring: dict[str, Any]) -> None:
         """Leaves the program's backend inside each group, and connects the groups by a strategy; None is auto."""

@@ -59,7 +59,7 @@ class TwoLevels:
         if groups.position > 0:  # the first rank of each group keeps the records
             monitoring = unrecorded(monitoring)
         self._groups, self._monitoring, self._warn = groups, monitoring, warn
-        self._local = LocalSteps(groups, checks, monitoring, flags.steps, flags.merge != "end")
+        self._local = LocalSteps(groups, checks, monitoring, flags.steps, flags.merge != "end", self._catch_up)
         self._models = GroupedModels(groups, self._local, checks)
         self._began: weakref.WeakKeyDictionary[Optimizer, int] = weakref.WeakKeyDictionary()  # its last step, at this clock
         self._stepping: weakref.WeakKeyDictionary[Optimizer, list[_replicas.Replica]] = weakref.WeakKeyDictionary()
@@ -114,7 +114,7 @@ class TwoLevels:
         if type(optimizer).__name__ == "ZeroRedundancyOptimizer":
             raise TallyError("ZeroRedundancyOptimizer sends all weights between the groups in every step, so it cannot "
                              "take local steps; use FSDP2, or --strategy allreduce")
-        if optimizer not in self._began and self._local.pauses.is_training:
+        if optimizer not in self._began and self._local.pauses.passes:
             _replicas.adopt_masters([p for p in _trainable(optimizer) if not _replicas.find([p])], _trained(optimizer))
         self._began[optimizer] = self._local.clock
         replicas = self._stepping[optimizer] = _trained(optimizer)
@@ -147,6 +147,17 @@ class TwoLevels:
             self._before_step(optimizer)
             self._after_step(optimizer)
         return result
+
+    def _catch_up(self, key: int) -> bool:
+        """Counts a step that only other groups have taken."""
+        optimizer = next((o for o in list(self._taken) if min((r.key for r in _trained(o)), default=None) == key), None)
+        if optimizer is None or not self._is_counted():
+            return False
+        self._models.checks.advise("behind", "another group has taken more optimizer steps, so this one counts empty steps",
+                                   self._groups.members[self._groups.index][0])
+        self._before_step(optimizer)
+        self._after_step(optimizer)
+        return True
 
     def _initialize_state(self, original: Any, optimizer: Optimizer) -> None:
         """A distributed checkpoint creates an optimizer's state by a step that changes no weight."""
