@@ -30,7 +30,7 @@ from torch.nn.parallel import DistributedDataParallel as DDP
 from tally import TallyError
 from tally.torch import _staging
 from tally.torch._runner import _invariants, _pauses, _replicas
-from tally.torch._runner._checks import Checks
+from tally.torch._runner._invariants import Checks
 from tally.torch._runner._merge_reports import MergeReports
 from tally.torch._runner._strategy import Strategy
 from tally.torch._runner._two_levels import TwoLevels

@@ -12,7 +12,6 @@ from torch.nn import Module
 from tally._comm import default
 from tally.torch._backend._process_group import start_maximum
 from tally.torch._runner import _invariants, _replicas
-from tally.torch._runner._checks import Checks
 from tally.torch._runner._groups import Groups
 from tally.torch._runner._local_steps import LocalSteps
 from tally.torch._runner._peer_exchange import PeerExchange
@@ -31,7 +30,7 @@ class GroupedModels:
         waited: The seconds that these have waited for the other groups.
     """
 
-    def __init__(self, groups: Groups, local: LocalSteps, checks: Checks) -> None:
+    def __init__(self, groups: Groups, local: LocalSteps, checks: _invariants.Checks) -> None:
         self.groups, self.local, self.checks = groups, local, checks
         self.is_exact = self.has_plain = False
         self.exchange: PeerExchange | None = None

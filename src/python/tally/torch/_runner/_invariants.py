@@ -10,8 +10,8 @@ from torch import Tensor
 
 from tally._library import TallyError
 from tally.torch._runner import _replicas
-from tally.torch._runner._checks import Checks
 from tally.torch._runner._groups import Groups
+from tally.torch._runner._merge_reports import say
 from tally.torch._runner._replicas import Replica
 
 _SAMPLED_TENSORS, _SAMPLED_VALUES = 8, 64
@@ -20,6 +20,26 @@ _MAX_RELATIVE_GAP = 0.01  # different processors round differently
 _MAX_UNEXCHANGED_GAP = 1e-5
 _EARLY_COMPARISONS = 2, 8, 32  # exchanges of a model
 _SUSPICIONS = 3  # before an observation counts
+
+
+class Checks:
+    """The runner's ``--checks``: ends the job or warns, once for each kind of finding."""
+
+    def __init__(self, mode: str) -> None:
+        self.mode, self.enabled = mode, mode != "off"
+        self._reported: set[str] = set()
+
+    def report(self, kind: str, message: str) -> None:
+        """A correct program could cause any finding too, so only ``strict`` ends the job."""
+        if self.mode == "strict":
+            raise TallyError(f"{message} (to continue anyway, remove --checks strict)")
+        self.advise(kind, message)
+
+    def advise(self, kind: str, message: str, rank: int = 0) -> None:
+        """Warns on one rank, and never ends the job."""
+        if self.enabled and kind not in self._reported:
+            self._reported.add(kind)
+            say(f"WARNING: {message} (--checks off disables this check)", rank)
 
 
 def _sample_of(values: Tensor, count: int = _SAMPLED_VALUES) -> Tensor:

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import collections
 import sys
-import time
 import traceback
 import weakref
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -24,7 +23,6 @@ from tally.torch._consensus import compare
 from tally.torch._flat import average_buffers
 from tally.torch._routes import numbered
 from tally.torch._runner import _invariants, _replicas
-from tally.torch._runner._checks import Checks
 from tally.torch._runner._groups import Groups
 from tally.torch._runner._merge_reports import MergeReports, say
 from tally.torch._runner._pauses import Pauses
@@ -70,7 +68,7 @@ class LocalSteps:
         clock: The steps of all optimizers.
     """
 
-    def __init__(self, groups: Groups, checks: Checks, options: Mapping[str, Any], length: int, merges_on_use: bool,
+    def __init__(self, groups: Groups, checks: _invariants.Checks, options: Mapping[str, Any], length: int, merges_on_use: bool,
                  catch_up: Callable[[int], bool]) -> None:
         self._groups, self._options, self.length, self.merges_on_use = groups, options, length, merges_on_use
         self._checks, self._reports = checks, MergeReports()
@@ -78,8 +76,7 @@ class LocalSteps:
         self.loaded: weakref.WeakKeyDictionary[Optimizer, Mapping[str, Any]] = weakref.WeakKeyDictionary()
         self.has_loaded = self._is_stepping = False
         self._all: list[Rounds] = []
-        self.clock = self._opened = self._merges = self._late = self._lost = 0
-        self._merge_seconds = 0.0
+        self.clock = self._opened = self._late = self._lost = 0
 
     @property
     def has_started(self) -> bool:
@@ -236,15 +233,10 @@ class LocalSteps:
     # ---- one common model ----
 
     def _merge(self, chosen: list[Rounds]) -> None:
-        if not chosen:
-            return
-        begin = time.monotonic()
         for rounds in chosen:
             rounds.merge()
         for buffers in dict.fromkeys(replica.buffers for rounds in chosen for replica in rounds.replicas):
             average_buffers(buffers(), self._groups.peer_comm)
-        self._merges += 1
-        self._merge_seconds += time.monotonic() - begin
 
     def _merge_unchanged(self, among: list[Rounds] | None = None, is_last: bool = False) -> None:
         holders = list(_replicas.held)  # no model is freed meanwhile
@@ -296,7 +288,4 @@ class LocalSteps:
         for rounds in self._all[-1:]:
             if not rounds.length and rounds.strategy.for_run(rounds.taken).resolved != rounds.strategy.resolved:
                 say(f"with --steps {rounds.taken} the rounds would be adapted to this short run")
-        if self._merges > 1:
-            say(f"{self._merges} merges of the whole model, as for evaluation and saving, took {self._merge_seconds:.2g} s"
-                + ("; see --merge" if self.merges_on_use else ""))
         self._close(self._all[::-1])

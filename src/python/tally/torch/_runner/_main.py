@@ -24,7 +24,7 @@ from tally._comm import Comm, default, use
 from tally._library import LIBRARY, TallyError
 from tally._plugins import load_plugin
 from tally.torch._method import RECORDS
-from tally.torch._runner import _checks, _program
+from tally.torch._runner import _program
 from tally.torch._runner._merge_reports import call_site
 from tally.torch._runner._strategy import Strategy
 
@@ -73,8 +73,8 @@ def _parser() -> argparse.ArgumentParser:
         "groups after the last (default: those of Trainer or Lightning)")
     add("--merge", choices=("use", "end"), help="local steps: merge the groups whenever the program evaluates or "
         "saves, or only at the end (default: use)")
-    add("--checks", choices=_checks.MODES, default="on", help="checks that the ranks train one model; on: a finding is a "
-        "warning; strict: it ends the job; warn and off also allow a CUDA graph that captures an exchange (default: on)")
+    add("--checks", choices=("on", "strict", "warn", "off"), default="on", help="checks that the ranks train one model; on: a "
+        "finding is a warning; strict: it ends the job; warn and off also allow a CUDA graph of an exchange (default: on)")
     grouping = parser.add_mutually_exclusive_group().add_argument
     grouping("--group-size", type=_ranks, metavar="RANKS", help="consecutive ranks that form a group (default: a host)")
     grouping("--group", type=_named_group, action="append", metavar="NAME=HOSTS", help="hosts that form one group, "

@@ -18,8 +18,8 @@ from tally._library import TallyError
 from tally.torch._backend import _process_group
 from tally.torch._backend._pending import pending
 from tally.torch._runner import _cuda_fallback
-from tally.torch._runner._checks import Checks
 from tally.torch._runner._groups import Groups
+from tally.torch._runner._invariants import Checks
 from tally.torch._runner._merge_reports import say
 from tally.torch._runner._models import Models
 from tally.torch._runner._strategy import Strategy

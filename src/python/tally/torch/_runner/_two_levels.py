@@ -21,11 +21,11 @@ from tally._library import TallyError
 from tally.torch._backend._pending import pending
 from tally.torch._method import unrecorded
 from tally.torch._runner import _checkpoints, _replicas
-from tally.torch._runner._checks import Checks
 from tally.torch._runner._grouped_ddp import GroupedDDP
 from tally.torch._runner._grouped_fsdp import GroupedFSDP
 from tally.torch._runner._grouped_models import GroupedModels
 from tally.torch._runner._groups import Groups
+from tally.torch._runner._invariants import Checks
 from tally.torch._runner._local_steps import LocalSteps, framework_progress
 from tally.torch._runner._merge_reports import say
 from tally.torch._runner._peer_exchange import PeerExchange
