@@ -19,10 +19,9 @@ import torch.distributed as dist
 
 from tally._comm import Comm, default
 from tally._library import TallyError
-from tally.torch import _staging
 from tally.torch._backend import _process_group, _store
 from tally.torch._backend._pending import pending
-from tally.torch._consensus import compare
+from tally.torch._flat import find_different
 from tally.torch._runner import _cuda_fallback
 from tally.torch._torch_internals import private
 
@@ -151,12 +150,8 @@ class Groups:
                                            _BROADCAST_BYTES, owner)
 
     def copy_from_first_group(self, tensors: Sequence[torch.Tensor], owners: Sequence[int | None]) -> None:
-        """Gives all groups the values of the first.  If they have them already, only a hash is sent."""
+        """Gives all groups the values of the first.  Of a tensor that they have already, only a hash is sent."""
         mine = [t for t, owner in zip(tensors, owners) if owner in (None, self.position) and t.numel()]
-        digest = hashlib.blake2b()
-        for tensor in mine:
-            digest.update(_staging.to_host(tensor).reshape(-1).view(torch.uint8).numpy().data)
-        if not compare(self.peer_comm, "the creation of a model", digest.digest()).same:
-            for work in [self.peers.broadcast([tensor], 0) for tensor in mine]:
-                work.wait()
+        for work in [self.peers.broadcast([tensor], 0) for tensor in (find_different(mine, self.peer_comm) if mine else ())]:
+            work.wait()
         self.share(tensors, owners)
