@@ -312,32 +312,14 @@ class Work(dist.Work):
     _source_rank = source_rank
 
 
-class Finished(dist.Work):
-    """A call that had finished when it returned.  It is much cheaper to create than a :class:`Work`."""
+class Finished(Work):
+    """A call that had finished when it returned.  It has no state but its result, so it is cheap to create."""
 
-    tensors: list[torch.Tensor]
+    __init__ = dist.Work.__init__  # type: ignore[assignment]
+    _finished, _stream, _lock = True, None, threading.Lock()
 
     def wait(self, timeout: timedelta | None = None) -> bool:
         return True
-
-    def is_completed(self) -> bool:
-        return True
-
-    is_success = is_completed
-
-    def synchronize(self) -> None:
-        pass
-
-    def exception(self) -> None:
-        return None
-
-    def result(self) -> list[torch.Tensor]:
-        return self.tensors
-
-    def get_future(self) -> Any:
-        future = _Future(None, [])
-        future.set_result(self.tensors)
-        return future
 
 
 def run_in_place(pending: Pending, group: int | None, timeout: float, tensor: torch.Tensor,
@@ -356,8 +338,8 @@ def run_in_place(pending: Pending, group: int | None, timeout: float, tensor: to
     if work is not None:
         return work
     _release(handle)
-    finished = Finished()
-    finished.tensors = [tensor]
+    finished = Finished()  # type: ignore[call-arg]
+    finished._result = [tensor]
     return finished
 
 
