@@ -19,10 +19,10 @@ from torch.distributed.device_mesh import DeviceMesh
 from torch.nn.parallel import DistributedDataParallel
 from torch.overrides import TorchFunctionMode
 
+from tally.torch._runner._merge_reports import warn
 from tally.torch._torch_internals import patch, patch_private, private
 
-_warn: Callable[[str], None] | None = None  # set while the fallback is armed but not active
-_is_watching = False
+_is_armed = _is_watching = False  # it is armed until it is activated
 _thread = threading.local()  # PyTorch's modes belong to a thread
 
 
@@ -52,7 +52,7 @@ class _Mode(TorchFunctionMode):
     def __torch_function__(self, func: Any, types: Any, args: tuple[Any, ...] = (),
                            kwargs: dict[str, Any] | None = None) -> Any:
         kwargs = dict(kwargs or {})
-        if _warn is not None and "-packages" in sys._getframe(1).f_code.co_filename:
+        if _is_armed and "-packages" in sys._getframe(1).f_code.co_filename:
             return func(*args, **kwargs)  # a library may be testing for a GPU
         if func is torch.Tensor.cuda or func is torch.Tensor.pin_memory:
             activate()
@@ -73,7 +73,7 @@ def _enter_mode() -> None:
 def stop_watching() -> None:
     """Leaves the mode unless the program has asked for a GPU."""
     global _is_watching
-    if _warn is None or not _is_watching or getattr(_thread, "mode", None) is None:
+    if not _is_armed or not _is_watching or getattr(_thread, "mode", None) is None:
         return
     if private("current_function_mode")() is _thread.mode:
         _thread.mode.__exit__(None, None, None)
@@ -81,7 +81,7 @@ def stop_watching() -> None:
 
 
 def _run_thread(original: Callable[..., None], thread: threading.Thread) -> None:
-    if _is_watching or _warn is None:
+    if _is_watching or not _is_armed:
         _enter_mode()
     original(thread)
 
@@ -92,10 +92,10 @@ def _ignore(*_: Any, **__: Any) -> None:
 
 def activate() -> None:
     """Makes CUDA devices mean the CPU from now on, if the fallback is armed."""
-    global _warn
-    if _warn is None:
+    global _is_armed
+    if not _is_armed:
         return
-    warn, _warn = _warn, None
+    _is_armed = False
     warn("the program asks for a GPU, but this machine has none: it runs on the CPU")
     _enter_mode()
     torch.serialization.register_package(
@@ -122,7 +122,7 @@ def _answer_program(answer: object, original: Callable[..., Any], *args: Any, **
 def _count_devices(count: int, original: Callable[[], int]) -> int:
     """A program that has asked for a GPU, or counts them to spawn its processes, sees one per rank."""
     caller = sys._getframe(2).f_code
-    if "-packages" in caller.co_filename or _warn is not None and "spawn" not in caller.co_names:
+    if "-packages" in caller.co_filename or _is_armed and "spawn" not in caller.co_names:
         return original()
     activate()
     return count
@@ -149,10 +149,10 @@ def _create_mesh(original: Callable[..., None], mesh: object, device_type: str, 
     original(mesh, *_on_cpu((device_type,), {}, 0), *args, **kwargs)
 
 
-def arm(warn: Callable[[str], None], local_size: int) -> None:
+def arm(local_size: int) -> None:
     """Intercepts the calls with which a program first asks for a GPU."""
-    global _warn, _is_watching
-    _warn, _is_watching = warn, True
+    global _is_armed, _is_watching
+    _is_armed = _is_watching = True
     _enter_mode()
     patch_private("run_thread", _run_thread)  # subclasses override run()
     patch(torch.cuda, "set_device", _ignore)

@@ -18,6 +18,7 @@ from tally.torch import _staging
 from tally.torch._flat import find_different
 from tally.torch._runner import _invariants, _replicas
 from tally.torch._runner._grouped_models import GroupedModels
+from tally.torch._runner._merge_reports import warn
 from tally.torch._runner._models import register_builtin_hook
 from tally.torch._runner._plain_ddp import PlainReduction
 from tally.torch._torch_internals import attribute, patch, patch_private, private
@@ -33,8 +34,8 @@ def _buffers(module: Callable[[], Any], ignored: Collection[str]) -> list[torch.
 class GroupedDDP:
     """Takes over every DDP model that is created from now on."""
 
-    def __init__(self, models: GroupedModels, warn: Callable[[str], None]) -> None:
-        self._models, self._groups, self._warn = models, models.groups, warn
+    def __init__(self, models: GroupedModels) -> None:
+        self._models, self._groups = models, models.groups
         self._buckets: dict[PlainReduction, list[tuple[torch.Tensor, dict[_replicas.Replica, torch.Tensor], Any, Any]]] = {}
         self._plain: weakref.WeakKeyDictionary[Any, PlainReduction] = weakref.WeakKeyDictionary()  # of those with our hook
         self._optional: weakref.WeakKeyDictionary[Any, list[_replicas.Replica]] = weakref.WeakKeyDictionary()  # may be unused
@@ -72,10 +73,9 @@ class GroupedDDP:
         _replicas.divide([_replicas.add(parameter, name, ddp.module.get_submodule(name.rpartition(".")[0]))
                           for name, parameter in named.items() if not _replicas.find([parameter])], self._groups.size)
         replicas, buffers = _replicas.find(named.values()), functools.partial(_buffers, weakref.ref(ddp.module), ignored)
-        for replica in replicas if ddp.will_sync_module_buffers() else ():
-            replica.buffers = buffers
         frozen = [replica for replica in replicas if not replica.parameter.requires_grad]
         for replica in replicas:
+            replica.buffers = buffers if ddp.will_sync_module_buffers() else replica.buffers
             replica.may_be_unused, replica.left_out = ddp.find_unused_parameters, frozen if replica.parameter.requires_grad else ()
         for part in ddp.module.modules():
             if isinstance(part, (torch.nn.Embedding, torch.nn.EmbeddingBag)):
@@ -98,7 +98,7 @@ class GroupedDDP:
         if not self._models.is_exact:
             raise TallyError(f"{reason}, which needs --strategy {strategies} without compression")
         if not self._models.has_plain:
-            self._warn(f"{reason}, so that model runs as plain DDP: each rank sends whole gradients, which are not recorded")
+            warn(f"{reason}, so that model runs as plain DDP: each rank sends whole gradients, which are not recorded")
         self._models.has_plain = True
 
     def _make_plain(self, ddp: Any) -> PlainReduction:
@@ -121,8 +121,8 @@ class GroupedDDP:
             self._allow_plain("the program registers a DDP communication hook of its own", "diloco, sparseloco, or allreduce")
             return self._make_plain(ddp).use_hook(state, hook, self._groups.inside)
         if self._models.has_rounds:
-            self._warn("the program's DDP communication hook sends whole gradients between the groups, unless it "
-                       "uses the model's process_group")
+            warn("the program's DDP communication hook sends whole gradients between the groups, unless it "
+                 "uses the model's process_group")
         original(ddp, state, hook)
 
     # ---- forward and backward ----

@@ -81,7 +81,7 @@ class GroupedModels:
         """Waits for the gradients of the other groups."""
         if self.exchange is not None:
             begin = time.perf_counter()
-            start_maximum(default().world.everyone, [0])  # a rank that has called a collective instead gets an error
+            start_maximum(default().world.everyone, [0] * 3)  # a rank that has called a collective instead gets an error
             self.exchange.finish(replicas)
             if replicas:
                 _invariants.compare_weights(replicas, self.groups, self.checks)

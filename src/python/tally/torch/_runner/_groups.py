@@ -23,6 +23,7 @@ from tally.torch._backend import _process_group, _store
 from tally.torch._backend._pending import pending
 from tally.torch._flat import find_different
 from tally.torch._runner import _cuda_fallback
+from tally.torch._runner._merge_reports import warn
 from tally.torch._torch_internals import private
 
 _BROADCAST_BYTES = 250 << 20  # of one message inside a group, as in DDP
@@ -61,7 +62,7 @@ class Groups:
         peer_comm: This rank and its peers.
     """
 
-    def __init__(self, size: int | None, named: Mapping[str, Sequence[str]], warn: Callable[[str], None]) -> None:
+    def __init__(self, size: int | None, named: Mapping[str, Sequence[str]]) -> None:
         comm = default()
         labels, hosts = _gather(comm, _label(comm, size, named)), _gather(comm, socket.gethostname())
         self.members = [[rank for rank, own in enumerate(labels) if own == label] for label in dict.fromkeys(labels)]

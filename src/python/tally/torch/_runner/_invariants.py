@@ -11,7 +11,7 @@ from torch import Tensor
 from tally._library import TallyError
 from tally.torch._runner import _replicas
 from tally.torch._runner._groups import Groups
-from tally.torch._runner._merge_reports import say
+from tally.torch._runner._merge_reports import warn
 from tally.torch._runner._replicas import Replica
 
 _SAMPLED_TENSORS, _SAMPLED_VALUES = 8, 64
@@ -39,7 +39,7 @@ class Checks:
         """Warns on one rank, and never ends the job."""
         if self.enabled and kind not in self._reported:
             self._reported.add(kind)
-            say(f"WARNING: {message} (--checks off disables this check)", rank)
+            warn(f"{message} (--checks off disables this check)", rank)
 
 
 def _sample_of(values: Tensor, count: int = _SAMPLED_VALUES) -> Tensor:

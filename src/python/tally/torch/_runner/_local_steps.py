@@ -24,7 +24,7 @@ from tally.torch._flat import average_buffers
 from tally.torch._routes import numbered
 from tally.torch._runner import _invariants, _replicas
 from tally.torch._runner._groups import Groups
-from tally.torch._runner._merge_reports import MergeReports, say
+from tally.torch._runner._merge_reports import MergeReports, say, warn
 from tally.torch._runner._pauses import Pauses
 from tally.torch._runner._replicas import Replica
 from tally.torch._runner._rounds import Rounds
@@ -276,7 +276,7 @@ class LocalSteps:
         self.pauses.is_open, self._late = False, self._unmerged()
         self._merge_unchanged(is_last=True)
 
-    def close(self, warn: Callable[[str], None]) -> None:
+    def close(self) -> None:
         """Says what the program has not seen, and completes the records.  Collective."""
         advice = "; with --steps N, the last of N steps merges the groups"
         if lost := max(self._lost, self._unmerged()):

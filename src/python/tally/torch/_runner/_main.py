@@ -12,6 +12,7 @@ applies to the gradients of every DistributedDataParallel model.
 from __future__ import annotations
 
 import argparse
+import functools
 import os
 import sys
 import traceback
@@ -40,15 +41,9 @@ def _seconds(text: str) -> float:
     return float(text)
 
 
-def _steps(text: str) -> int:
-    if not text.isdecimal():
-        raise argparse.ArgumentTypeError(f"expected a number of steps, got {text}")
-    return int(text)
-
-
-def _ranks(text: str) -> int:
-    if not text.isdecimal() or int(text) < 1:
-        raise argparse.ArgumentTypeError(f"expected a number of ranks, got {text}")
+def _count(unit: str, least: int, text: str) -> int:
+    if not text.isdecimal() or int(text) < least:
+        raise argparse.ArgumentTypeError(f"expected a number of {unit}, got {text}")
     return int(text)
 
 
@@ -63,20 +58,20 @@ def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="python3 -m tally.torch", description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter,
                                      allow_abbrev=False)
-    add = parser.add_argument
+    add, steps, ranks = parser.add_argument, functools.partial(_count, "steps", 0), functools.partial(_count, "ranks", 1)
     add("--strategy", help="what goes between the groups: allreduce, vote, powersgd, diloco, sparseloco or auto")
     add("--mix.every", metavar="STEPS", help="local steps per round (diloco: 30, sparseloco: 5)")
     add("--mix.overlap", metavar="STEPS", help="sparseloco: steps that are computed while a round is sent (2)")
     add("--mix.rate", metavar="RATE", help="learning rate of the outer optimizer (diloco: 0.7, sparseloco: 1.5)")
     add("--outer", metavar="OPTIMIZER", help="outer optimizer (diloco: nesterov, sparseloco: sgd)")
-    add("--steps", type=_steps, default=0, help="optimizer steps of the run: adapts the rounds to it, and merges the "
+    add("--steps", type=steps, default=0, help="optimizer steps of the run: adapts the rounds to it, and merges the "
         "groups after the last (default: those of Trainer or Lightning)")
     add("--merge", choices=("use", "end"), help="local steps: merge the groups whenever the program evaluates or "
         "saves, or only at the end (default: use)")
     add("--checks", choices=("on", "strict", "warn", "off"), default="on", help="checks that the ranks train one model; on: a "
         "finding is a warning; strict: it ends the job; warn and off also allow a CUDA graph of an exchange (default: on)")
     grouping = parser.add_mutually_exclusive_group().add_argument
-    grouping("--group-size", type=_ranks, metavar="RANKS", help="consecutive ranks that form a group (default: a host)")
+    grouping("--group-size", type=ranks, metavar="RANKS", help="consecutive ranks that form a group (default: a host)")
     grouping("--group", type=_named_group, action="append", metavar="NAME=HOSTS", help="hosts that form one group, "
              "separated by commas; * and ? match; may be repeated")
     add("--exchange", help="how DDP's gradients are combined; see `tally info exchange`")
@@ -90,7 +85,7 @@ def _parser() -> argparse.ArgumentParser:
     add("--output", "--out", dest="out", metavar="DIR", help="run folder: manifest, metrics and "
         "the state of the exchange")
     add("--log-every", metavar="STEPS", help="steps between metrics in the run folder")
-    add("--checkpoint-every", type=_steps, default=0, metavar="STEPS", help="steps between saves of "
+    add("--checkpoint-every", type=steps, default=0, metavar="STEPS", help="steps between saves of "
         "the exchange's state (default: only at the end)")
     add("--resume", metavar="DIR", help="restore the exchange's state from an earlier run folder")
     add("--trace", metavar="FILE", help="timeline of the exchange, for Perfetto")

@@ -1,4 +1,4 @@
-"""Tells the user, while the program runs, of merges that cannot happen and of merges that dominate the traffic."""
+"""The runner's messages, among them those of merges that cannot happen and of merges that dominate the traffic."""
 
 from __future__ import annotations
 
@@ -14,6 +14,11 @@ def say(message: str, rank: int = 0) -> None:
     """Prints on one rank."""
     if default().rank == rank:
         print(f"tally: {message}\n", end="", file=sys.stderr, flush=True)
+
+
+def warn(message: str, rank: int = 0) -> None:
+    """Prints a warning on one rank."""
+    say(f"WARNING: {message}", rank)
 
 
 def call_site(error: BaseException | None = None) -> str:

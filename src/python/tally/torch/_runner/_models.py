@@ -25,6 +25,7 @@ from tally._comm import default
 from tally._library import TallyError
 from tally.torch._hook import Hook
 from tally.torch._routes import numbered
+from tally.torch._runner._merge_reports import warn
 from tally.torch._torch_internals import attribute, patch, patch_private, private
 
 
@@ -77,8 +78,8 @@ class Models:
         has_exchanged: Whether any of these hooks was called.
     """
 
-    def __init__(self, flags: argparse.Namespace, options: dict[str, Any], warn: Callable[[str], None]) -> None:
-        self._flags, self._options, self._warn, self._comm = flags, options, warn, default()
+    def __init__(self, flags: argparse.Namespace, options: dict[str, Any]) -> None:
+        self._flags, self._options, self._comm = flags, options, default()
         self._only_records = not (flags.exchange or flags.codec or flags.aggregate)
         self._by_ddp: weakref.WeakKeyDictionary[DistributedDataParallel, _Model] = weakref.WeakKeyDictionary()
         self._training: list[_Model] = []  # by first backward pass, which is alike on all ranks
@@ -101,7 +102,7 @@ class Models:
     def _cannot_attach(self, reason: str) -> None:
         if not self._only_records:
             raise TallyError(f"{reason}, so it cannot use the exchange that the runner's flags ask for")
-        self._warn(f"{reason}, so its gradient exchange is not recorded")
+        warn(f"{reason}, so its gradient exchange is not recorded")
 
     def _register(self, original: Callable[..., None], ddp: Any, state: object, hook: Callable[..., Any]) -> None:
         """DDP accepts one hook only, so ours passes the buckets on to the program's."""
@@ -140,7 +141,7 @@ class Models:
 
     def _begin(self, model: _Model) -> None:
         if model.lacks_state:
-            self._warn(f"--resume: {self._flags.resume} has no state of model {model.number}, which starts anew")
+            warn(f"--resume: {self._flags.resume} has no state of model {model.number}, which starts anew")
         if self._training:
             self._close_dropped()
         self._training.append(model)

@@ -3,9 +3,9 @@
 All ranks pass the same sequence of optimizer steps and collectives.  In each interval between two of these, a rank
 casts two votes, which are small asynchronous all-reduces:
 
-    it evaluates or saves                    for a merge; it waits for the result, for a limited time
-    it waits in a barrier, broadcast or sum  neutral; it waits for the result
-    it trains, or enters another collective  against; it does not wait
+    it evaluates or saves                     for a merge; it waits for the result, for a limited time
+    it waits in a collective                  neutral; it waits for the result
+    it trains, or starts an asynchronous one  against; it does not wait
 
 If there is a vote for a merge and none against, the ranks confirm that none has stopped waiting, and merge.
 

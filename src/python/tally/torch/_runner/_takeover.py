@@ -20,7 +20,7 @@ from tally.torch._backend._pending import pending
 from tally.torch._runner import _cuda_fallback
 from tally.torch._runner._groups import Groups
 from tally.torch._runner._invariants import Checks
-from tally.torch._runner._merge_reports import say
+from tally.torch._runner._merge_reports import warn
 from tally.torch._runner._models import Models
 from tally.torch._runner._strategy import Strategy
 from tally.torch._torch_internals import check, patch, patch_private, private
@@ -68,7 +68,7 @@ class Takeover:
         self._checks = Checks(flags.checks)
         self._groups: Groups | None = None
         self._two_levels: TwoLevels | None = None
-        self._models = Models(flags, options, self._warn) if options else None
+        self._models = Models(flags, options) if options else None
 
         patch(distributed_c10d, "init_process_group", self._init_process_group, dist)
         patch_private("new_process_group", self._new_process_group)
@@ -79,13 +79,10 @@ class Takeover:
         if not _cuda_fallback.has_accelerator():
             # Otherwise accelerate and Trainer fall back to one process without a GPU.
             os.environ.setdefault("ACCELERATE_USE_CPU", "true")
-            _cuda_fallback.arm(self._warn, self._comm.local_size)
+            _cuda_fallback.arm(self._comm.local_size)
         self._steps = 0
         self._has_split_batch_norm = False
         register_optimizer_step_pre_hook(private("disable_compiler")(lambda *args: self._before_step(*args)))
-
-    def _warn(self, message: str) -> None:
-        say(f"WARNING: {message}")
 
     def use_two_levels(self, strategy: Strategy | None, monitoring: dict[str, Any]) -> None:
         """Leaves the program's backend inside each group, and connects the groups by a strategy; None is auto."""
@@ -94,14 +91,14 @@ class Takeover:
         named: dict[str, list[str]] = {}
         for name, hosts in self._flags.group or ():
             named.setdefault(name, []).extend(hosts)
-        self._groups = Groups(self._flags.group_size, named, self._warn)
+        self._groups = Groups(self._flags.group_size, named)
         if self._comm.rank == 0:
             self._pending.collectives.is_local = self._groups.are_in_one
         patch(torch.nn.SyncBatchNorm, "forward", self._sync_batch_norm)
         if self._groups.count == 1:
-            self._warn("all ranks are in one group, so the strategy between groups has no effect; on a single host, "
-                       "form several with --group-size")
-        self._two_levels = TwoLevels(self._groups, strategy, self._flags, monitoring, self._checks, self._warn)
+            warn("all ranks are in one group, so the strategy between groups has no effect; on a single host, "
+                 "form several with --group-size")
+        self._two_levels = TwoLevels(self._groups, strategy, self._flags, monitoring, self._checks)
 
     # ---- process groups ----
 
@@ -113,7 +110,7 @@ class Takeover:
         if self._groups is not None:
             self._groups.begin_world(arguments.get("timeout"), arguments.get("pg_options"))
         elif arguments.get("pg_options") is not None:
-            self._warn("pg_options has no effect, since Tally replaces the program's backend; --strategy keeps it inside each host")
+            warn("pg_options has no effect, since Tally replaces the program's backend; --strategy keeps it inside each host")
         original(**{**arguments, "backend": _process_group.NAME, "store": arguments.get("store") or dist.HashStore(),
                     "init_method": None, "rank": self._comm.rank, "world_size": self._comm.size})
         world: Any = dist.group.WORLD
@@ -137,7 +134,7 @@ class Takeover:
         if (self._groups and self._has_local_steps() and layer.training and dist.is_initialized()
                 and own in (None, dist.group.WORLD) and self._groups.count > 1):
             if not self._has_split_batch_norm:
-                self._warn("under local steps SyncBatchNorm shares its batch statistics only inside each group")
+                warn("under local steps SyncBatchNorm shares its batch statistics only inside each group")
             layer.process_group, self._has_split_batch_norm = self._groups.inside, True
         try:
             return original(layer, *args, **kwargs)
@@ -156,8 +153,8 @@ class Takeover:
         if nprocs < 1:
             raise TallyError(f"the program starts {nprocs} processes, so it would train nothing")
         if not dist.is_initialized():
-            self._warn(f"the program starts {nprocs} processes of its own on each rank, and "
-                       f"they do not use Tally; launch it with {nprocs} ranks per host")
+            warn(f"the program starts {nprocs} processes of its own on each rank, and "
+                 f"they do not use Tally; launch it with {nprocs} ranks per host")
         return original(fn, args, nprocs, join, *more, **options)
 
     # ---- programs that do not train together ----
@@ -187,8 +184,8 @@ class Takeover:
         """Error feedback sends a coordinate rarely and in bursts, which Adam's second moment then damps."""
         method = Strategy({"codec": self._flags.codec})
         if method.has("largest_values") and method.density < 0.1 and not self._has_local_steps() and "Adam" in type(optimizer).__name__:
-            self._warn(f"{type(optimizer).__name__} learns much more slowly from top-k gradients; --strategy sparseloco "
-                       "applies top-k to the optimizer's updates instead")
+            warn(f"{type(optimizer).__name__} learns much more slowly from top-k gradients; --strategy sparseloco "
+                 "applies top-k to the optimizer's updates instead")
 
     def _before_step(self, optimizer: torch.optim.Optimizer, *_: Any) -> None:
         """Checks early, so that a long job does not warn only when it is over."""

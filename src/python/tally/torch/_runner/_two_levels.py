@@ -7,7 +7,7 @@ import atexit
 import sys
 import time
 import weakref
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from typing import Any
 
 import torch
@@ -54,11 +54,11 @@ class TwoLevels:
     """
 
     def __init__(self, groups: Groups, strategy: Strategy | None, flags: argparse.Namespace, monitoring: Mapping[str, Any],
-                 checks: Checks, warn: Callable[[str], None]) -> None:
+                 checks: Checks) -> None:
         check_for_groups()
         if groups.position > 0:  # the first rank of each group keeps the records
             monitoring = unrecorded(monitoring)
-        self._groups, self._monitoring, self._warn = groups, monitoring, warn
+        self._groups, self._monitoring = groups, monitoring
         self._local = LocalSteps(groups, checks, monitoring, flags.steps, flags.merge != "end", self._catch_up)
         self._models = GroupedModels(groups, self._local, checks)
         self._began: weakref.WeakKeyDictionary[Optimizer, int] = weakref.WeakKeyDictionary()  # its last step, at this clock
@@ -70,7 +70,7 @@ class TwoLevels:
         self._timed: Optimizer | None = None
         self._computed: list[float] = []  # a clock without the waits for other groups, after each timed step
         self._use(strategy or Strategy({}))
-        GroupedDDP(self._models, warn)
+        GroupedDDP(self._models)
         GroupedFSDP(self._models)
         _checkpoints.extend(self._models, _trained)
         register_optimizer_step_pre_hook(torch.compiler.disable(self._before_step))
@@ -187,7 +187,7 @@ class TwoLevels:
         """Follows a program that has ended without an error.  Collective."""
         if is_open():
             self._finish_training()
-            self._local.close(self._warn)
+            self._local.close()
 
     # ---- auto ----
 
