@@ -242,7 +242,7 @@ def test_parameters_in_another_order_on_each_rank() -> None:
 
 def test_rounds_have_the_timeout_of_the_program() -> None:
     use(STRATEGIES[0])
-    assert _replicas.find(train(ddp(), 1).parameters())[0].rounds._flat._options["timeout"] == TIMEOUT.total_seconds()
+    assert _replicas.find(train(ddp(), 1).parameters())[0].rounds.flat._options["timeout"] == TIMEOUT.total_seconds()
 
 
 # ---- one common model ----

@@ -71,8 +71,8 @@ class GroupedFSDP:
 
     def _unshard(self, original: Any, unit: Any, *args: Any, **kwargs: Any) -> Any:
         """Precedes every use of parameters, which may have been materialized or replaced since the last."""
-        new = [_replicas.add(parameter, name, unit) for name, parameter in _torch_internals.sharded_parameters(unit)
-               if not _replicas.find([parameter]) and self._is_sharded(parameter)]
+        named = _torch_internals.sharded_parameters(unit)
+        new = [_replicas.add(p, name, unit) for name, p in named if not _replicas.find([p]) and self._is_sharded(p)]
         for replica in new:
             parameter = replica.parameter
             if self._models.exchange is not None and parameter.is_floating_point():
@@ -81,11 +81,11 @@ class GroupedFSDP:
                 parameter.requires_grad_(is_trained)
         if new:
             self._groups.copy_from_first_group([replica.values for replica in new], [None] * len(new))
+        replicas = _replicas.find(parameter for _, parameter in named)
         if self._models.exchange is not None and is_in_backward():
-            self._models.exchange.prepare(_replicas.find(parameter for _, parameter in _torch_internals.sharded_parameters(unit)))
-        if self._models.has_rounds and (torch.is_grad_enabled() or is_in_backward()):
-            for replica in _replicas.find(parameter for _, parameter in _torch_internals.sharded_parameters(unit)):
-                replica.is_gathered = not is_in_backward()
+            self._models.exchange.prepare(replicas)
+        for replica in replicas if torch.is_grad_enabled() or is_in_backward() else ():
+            replica.is_gathered = not is_in_backward()
         self._models.before_forward(torch.is_grad_enabled())
         return original(unit, *args, **kwargs)
 

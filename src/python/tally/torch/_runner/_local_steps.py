@@ -72,16 +72,11 @@ class LocalSteps:
                  catch_up: Callable[[int], bool]) -> None:
         self._groups, self._options, self.length, self.merges_on_use = groups, options, length, merges_on_use
         self._checks, self._reports = checks, MergeReports()
-        self.pauses = Pauses(self._merge_unchanged, lambda key: not self._is_stepping and catch_up(key))
+        self.pauses = Pauses(self._merge_unchanged, lambda key: not self.is_stepping and catch_up(key))
         self.loaded: weakref.WeakKeyDictionary[Optimizer, Mapping[str, Any]] = weakref.WeakKeyDictionary()
-        self.has_loaded = self._is_stepping = False
+        self.has_loaded = self.is_stepping = False
         self._all: list[Rounds] = []
-        self.clock = self._opened = self._late = self._lost = 0
-
-    @property
-    def has_started(self) -> bool:
-        """Whether an optimizer has begun a step."""
-        return self.clock > 0 or self._is_stepping
+        self.clock = self._opened = self._late = self._lost = self._finished = 0
 
     # ---- steps ----
 
@@ -91,7 +86,7 @@ class LocalSteps:
         earlier = next(iter(_rounds_of(replicas)), None)
         states = [self.loaded.pop(o) for o in list(self.loaded) if o is optimizer or o.param_groups is optimizer.param_groups]
         saved = max(states, key=len, default=None)  # a wrapper leaves loading to the optimizer inside it
-        if not self._is_stepping and self.pauses.before_step(min(r.key for r in replicas), self.has_loaded or saved is not None):
+        if not self.is_stepping and self.pauses.before_step(min(r.key for r in replicas), self.has_loaded or saved is not None):
             if not compare(default(), "the first optimizer step", repr(saved.get("cohorts") if saved else 0).encode()).same:
                 saved = {}  # as with more ranks than have saved
                 say(_NEW_ROUND)
@@ -99,7 +94,7 @@ class LocalSteps:
             self._close_replaced()
         else:
             saved = None
-        self.has_loaded, self._is_stepping = False, True
+        self.has_loaded, self.is_stepping = False, True
         self._close_outdated(replicas)
         if saved or not all(replica.rounds for replica in replicas):
             self._open_missing(replicas, strategy, saved, earlier.taken if earlier else taken)
@@ -113,7 +108,7 @@ class LocalSteps:
             for rounds in _rounds_of(replicas):
                 rounds.check.latest = _invariants.sample(rounds.replicas)
             return
-        self.clock, self._is_stepping = self.clock + 1, False
+        self.clock, self.is_stepping = self.clock + 1, False
         for replica in replicas:
             replica.is_exchanged = True
         for rounds in _rounds_of(replicas):
@@ -190,7 +185,7 @@ class LocalSteps:
         if rounds.restore(state):
             return rounds
         self._close([rounds])
-        self._opened -= not rounds.has_started
+        self._opened -= rounds.flat.trainer is None  # it has written no records
         return None
 
     def _close(self, chosen: Iterable[Rounds]) -> None:
@@ -251,7 +246,7 @@ class LocalSteps:
     def before_use(self, is_pass: bool = False) -> None:
         """This rank saves, evaluates, or begins a pass without gradients.  The merge comes first, or the user is told why not."""
         self._late = 0
-        if not self.merges_on_use or self._is_stepping or not (self.pauses.is_open and self.pauses.may_wait()):
+        if not self.merges_on_use or self.is_stepping or not (self.pauses.is_open and self.pauses.may_wait()):
             return
         due = [rounds for rounds in self._all if rounds.replicas and (rounds.steps or rounds.unmerged)]
         cost = sum(rounds.strategy.merge_cost for rounds in due if rounds.unmerged)
@@ -272,12 +267,15 @@ class LocalSteps:
             self._reports.skipped(self.clock, reason, rank)
 
     def finish(self) -> None:
-        """Ends the last round once all ranks are here.  Collective."""
-        self.pauses.is_open, self._late = False, self._unmerged()
-        self._merge_unchanged(is_last=True)
+        """Ends the last round once all ranks are here.  Collective, if there were local steps since the last call."""
+        if self.clock > self._finished:
+            self.pauses.before_collective(waits=True)
+            self.pauses.is_open, self._late, self._finished = False, self._unmerged(), self.clock
+            self._merge_unchanged(is_last=True)
 
     def close(self) -> None:
         """Says what the program has not seen, and completes the records.  Collective."""
+        self.finish()
         advice = "; with --steps N, the last of N steps merges the groups"
         if lost := max(self._lost, self._unmerged()):
             warn(f"the last {lost} steps of a model were never fully merged, because the program has changed or freed its "

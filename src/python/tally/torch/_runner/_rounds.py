@@ -55,8 +55,8 @@ class Rounds:
         check_precision({r.values: r.name for r in replicas})
         self.replicas, self._groups, self.strategy = list(replicas), groups, strategy
         self._mine = [r for r in replicas if r.owner in (None, groups.position) and r.values.numel()]
-        self._flat = FlatWeights({str(i): r.values.shape for i, r in enumerate(self._mine)}, groups.peer_comm,
-                                 {**strategy.trainer_options(), **options}, pinned=any(r.values.is_cuda for r in self._mine))
+        self.flat = FlatWeights({str(i): r.values.shape for i, r in enumerate(self._mine)}, groups.peer_comm,
+                                {**strategy.trainer_options(), **options}, pinned=any(r.values.is_cuda for r in self._mine))
         self._is_recorded = "out" in options or "trace" in options
         self.optimizers: weakref.WeakSet[Optimizer] = weakref.WeakSet()
         self.steps = self.taken = self.unmerged = self.last_clock = self.length = 0
@@ -66,17 +66,12 @@ class Rounds:
         for replica in replicas:
             replica.rounds = self
 
-    @property
-    def has_started(self) -> bool:
-        """Whether this rank has opened its trainer, and with it the records."""
-        return self._flat.trainer is not None
-
     def _release(self, _: object) -> None:
         if all(holder() is None for holder in self._holders):
             self.replicas, self._mine = [], []
 
     def _on_host(self, action: Callable[[], Any]) -> Any:
-        for replica, part in zip(self._mine, self._flat.parts):
+        for replica, part in zip(self._mine, self.flat.parts):
             part.view(replica.values.shape).copy_(replica.values)
         return action() if self._mine else None
 
@@ -85,7 +80,7 @@ class Rounds:
                   for copy, parameter in _weights_in_state(optimizer, self.replicas)}
         for copy, weights in copies.values():
             copy.sub_(weights.to(copy.device))
-        for replica, part in zip(self._mine, self._flat.parts):
+        for replica, part in zip(self._mine, self.flat.parts):
             replica.values.copy_(part.view(replica.values.shape))
         self._groups.share([r.values for r in self.replicas], [r.owner for r in self.replicas])
         for replica in self.replicas:
@@ -100,11 +95,11 @@ class Rounds:
 
     def start(self, steps: int) -> None:
         """Starts from the weights of the first group, so many steps into a round."""
-        self._on_host(self._flat.open)
+        self._on_host(self.flat.open)
         self._write()
         self.steps = steps
         if self.strategy.overlap and not self._awaits_merge():
-            self._on_host(self._flat.step)
+            self._on_host(self.flat.step)
 
     def after_step(self) -> None:
         """Counts a step, and sends or merges a round if that is due.  The last step of a run is left to :meth:`merge`."""
@@ -114,7 +109,7 @@ class Rounds:
         self.steps += 1
         phase = self.steps % self.strategy.every
         if phase in (0, self.strategy.overlap):
-            self._on_host(self._flat.step)
+            self._on_host(self.flat.step)
         if phase == self.strategy.overlap:
             self._write()
             self.unmerged *= self.strategy.is_streaming
@@ -131,16 +126,16 @@ class Rounds:
         """Ends the round like the last one of ``tally train``: all groups get the same weights, with the work of all."""
         if self.unmerged:
             self.check.latest = sample(self.replicas)
-            self._on_host(lambda: self._flat.merge(steps_before=self._awaits_merge()))
+            self._on_host(lambda: self.flat.merge(steps_before=self._awaits_merge()))
             self._write()
         self.steps = self.unmerged = 0
 
     def close(self) -> None:
         """Completes the messages in flight and the records.  The parameters stay as they are."""
-        if self._flat.trainer:
+        if self.flat.trainer:
             if self._awaits_merge() and self.steps:
-                self._flat.step()
-            (self._flat.trainer.close if self._is_recorded else self._flat.trainer.free)()
+                self.flat.step()
+            (self.flat.trainer.close if self._is_recorded else self.flat.trainer.free)()
         for replica in self.replicas:
             replica.rounds = None
         self._holders = []
@@ -153,7 +148,7 @@ class Rounds:
 
     def state_dict(self) -> dict[str, Any]:
         """Returns this rank's common weights, outer optimizer and error feedback."""
-        return {"place": self._place(), "steps": self.steps, "state": self._flat.state(), "taken": self.taken,
+        return {"place": self._place(), "steps": self.steps, "state": self.flat.state(), "taken": self.taken,
                 "unmerged": self.unmerged, "derived": self.strategy.derived}
 
     def restore(self, saved: Mapping[str, Any]) -> bool:
@@ -162,8 +157,8 @@ class Rounds:
         same, (any_unfit,) = compare(default(), "the first optimizer step", repr(saved.get("steps")).encode(), flags=[not fits])
         if any_unfit or not same:
             return False
-        self._flat.load(saved["state"])
-        if compare(default(), "the first optimizer step", flags=[bool(self._on_host(self._flat.open))]).flags[0]:
+        self.flat.load(saved["state"])
+        if compare(default(), "the first optimizer step", flags=[bool(self._on_host(self.flat.open))]).flags[0]:
             return False
         self.steps, self.unmerged = saved["steps"], saved.get("unmerged", saved["steps"])
         return True

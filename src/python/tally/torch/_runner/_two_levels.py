@@ -64,8 +64,7 @@ class TwoLevels:
         self._began: weakref.WeakKeyDictionary[Optimizer, int] = weakref.WeakKeyDictionary()  # its last step, at this clock
         self._stepping: weakref.WeakKeyDictionary[Optimizer, list[_replicas.Replica]] = weakref.WeakKeyDictionary()
         self._taken: weakref.WeakKeyDictionary[Optimizer, int] = weakref.WeakKeyDictionary()
-        self._steps = self._finished_steps = 0
-        self._is_initializing = False
+        self._steps, self._is_initializing = 0, False
         self._is_choosing = strategy is None and groups.count > 1
         self._timed: Optimizer | None = None
         self._computed: list[float] = []  # a clock without the waits for other groups, after each timed step
@@ -97,7 +96,7 @@ class TwoLevels:
             return None
         if not self._models.count:
             return "the program uses neither DistributedDataParallel nor FSDP2"
-        if self._groups.count == 1 or self._local.has_started or self._models.exchanges:
+        if self._groups.count == 1 or self._local.clock or self._local.is_stepping or self._models.exchanges:
             return None
         if self.strategy.every:
             return "no torch.optim.Optimizer has updated the model, so EACH GROUP TRAINS ALONE"
@@ -169,24 +168,16 @@ class TwoLevels:
 
     # ---- the end ----
 
-    def _finish_training(self) -> None:
-        """Only local steps leave something to do."""
-        if self._local.clock > self._finished_steps:
-            self._finished_steps = self._local.clock
-            self._local.pauses.before_collective(waits=True)
-            self._local.finish()
-
     def _destroy(self, original: Any, group: Any = None) -> None:
         error = sys.exc_info()[1]
         is_failing = error.code if isinstance(error, SystemExit) else error is not None
         if group in (None, dist.group.WORLD) and not is_failing:
-            self._finish_training()
+            self._local.finish()
         original(group)
 
     def finish(self) -> None:
         """Follows a program that has ended without an error.  Collective."""
         if is_open():
-            self._finish_training()
             self._local.close()
 
     # ---- auto ----
