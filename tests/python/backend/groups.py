@@ -4,6 +4,7 @@ It runs under --strategy sparseloco --group-size 2.  A launch takes longer than 
 runner's strategy themselves.
 """
 
+import contextlib
 import copy
 import gc
 import io
@@ -17,12 +18,15 @@ import torch
 import torch.distributed as dist
 import torch.distributed.checkpoint as dcp
 from torch import nn
+from torch.distributed.algorithms.ddp_comm_hooks.default_hooks import allreduce_hook
 from torch.distributed.checkpoint.state_dict import get_state_dict, set_state_dict
 from torch.distributed.device_mesh import init_device_mesh
 from torch.distributed.fsdp import fully_shard
+from torch.distributed.optim import ZeroRedundancyOptimizer
 from torch.nn.parallel import DistributedDataParallel as DDP
 
 from tally import Exchange, TallyError
+from tally.torch._runner import _two_levels
 from tally.torch._runner._strategy import Strategy
 from tally.torch._runner._two_levels import TwoLevels
 
@@ -462,6 +466,21 @@ def test_unfrozen_parameters_join_the_rounds():
     model[0].requires_grad_(True)
     everyone = of_all_ranks(train(model, range(6, 16), optimizer))
     assert torch.equal(everyone[0], everyone[3])
+
+
+def test_auto_keeps_the_all_reduce_for_what_local_steps_refuse():
+    def with_hook(model):
+        model.register_comm_hook(None, allreduce_hook)
+        return adam(model)
+
+    mean = synchronous(each(lambda pair: pair.mean(0)))
+    for create in with_hook, lambda model: ZeroRedundancyOptimizer(model.parameters(), torch.optim.AdamW, lr=0.02, eps=1e-4):
+        with mock.patch.multiple(RUNNER, _is_choosing=True, _computed=[]), contextlib.redirect_stderr(io.StringIO()), \
+                mock.patch.object(RUNNER._models, "has_plain", False), \
+                mock.patch.object(_two_levels, "recommend", return_value=("--strategy diloco", "")):
+            use("--strategy allreduce")
+            model = ddp()
+            expect(train(model, optimizer=create(model)), mean)
 
 
 def test_copy_and_refusals():

@@ -23,7 +23,7 @@ class GroupedModels:
 
     Attributes:
         exchange: Combines the gradients of the groups; ``None`` under local steps.
-        is_exact: Whether the strategy computes what plain DDP does, and will not change.
+        is_exact: Whether the strategy computes what plain DDP does.
         has_plain: Whether a model is left to plain DDP.
         count: The models so far.
         exchanges: The backward passes whose gradients were combined.

@@ -81,7 +81,6 @@ class Takeover:
             os.environ.setdefault("ACCELERATE_USE_CPU", "true")
             _cuda_fallback.arm(self._comm.local_size)
         self._steps = 0
-        self._has_split_batch_norm = False
         register_optimizer_step_pre_hook(private("disable_compiler")(lambda *args: self._before_step(*args)))
 
     def use_two_levels(self, strategy: Strategy | None, monitoring: dict[str, Any]) -> None:
@@ -133,9 +132,8 @@ class Takeover:
         own = layer.process_group
         if (self._groups and self._has_local_steps() and layer.training and dist.is_initialized()
                 and own in (None, dist.group.WORLD) and self._groups.count > 1):
-            if not self._has_split_batch_norm:
-                warn("under local steps SyncBatchNorm shares its batch statistics only inside each group")
-            layer.process_group, self._has_split_batch_norm = self._groups.inside, True
+            self._checks.advise("batch norm", "under local steps SyncBatchNorm shares its batch statistics only inside each group")
+            layer.process_group = self._groups.inside
         try:
             return original(layer, *args, **kwargs)
         finally:

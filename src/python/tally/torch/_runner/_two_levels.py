@@ -34,10 +34,7 @@ from tally.torch._torch_internals import check_for_groups, patch, patch_private
 
 _TIMED_STEPS = 3  # that auto takes with all-reduce, after the first
 _ASSUMED_STEPS = 2000  # for auto, if the length of the run is unknown
-
-
-def _trainable(optimizer: Optimizer) -> list[torch.Tensor]:
-    return [p for group in optimizer.param_groups for p in group["params"] if p.requires_grad or p.grad is not None]
+_ZERO = "ZeroRedundancyOptimizer"
 
 
 def _trained(optimizer: Optimizer) -> list[_replicas.Replica]:
@@ -83,7 +80,7 @@ class TwoLevels:
     def _use(self, strategy: Strategy) -> None:
         strategy.check(self._groups.peer_comm)
         self.strategy = strategy
-        self._models.is_exact = strategy.exact and not strategy.every and not self._is_choosing
+        self._models.is_exact = strategy.exact and not strategy.every
         if self._models.exchange is not None:
             self._models.exchange.close()
         monitoring = unrecorded(self._monitoring) if self._is_choosing else self._monitoring
@@ -110,11 +107,12 @@ class TwoLevels:
     def _before_step(self, optimizer: Optimizer, *_: Any) -> None:
         if not self._is_counted() or not self.strategy.every:
             return
-        if type(optimizer).__name__ == "ZeroRedundancyOptimizer":
-            raise TallyError("ZeroRedundancyOptimizer sends all weights between the groups in every step, so it cannot "
-                             "take local steps; use FSDP2, or --strategy allreduce")
+        if type(optimizer).__name__ == _ZERO:
+            raise TallyError(f"{_ZERO} sends all weights between the groups in every step, so it cannot take local steps; "
+                             "use FSDP2, or --strategy allreduce")
         if optimizer not in self._began and self._local.pauses.passes:
-            _replicas.adopt_masters([p for p in _trainable(optimizer) if not _replicas.find([p])], _trained(optimizer))
+            trainable = [p for group in optimizer.param_groups for p in group["params"] if p.requires_grad or p.grad is not None]
+            _replicas.adopt_masters([p for p in trainable if not _replicas.find([p])], _trained(optimizer))
         self._began[optimizer] = self._local.clock
         replicas = self._stepping[optimizer] = _trained(optimizer)
         if replicas:
@@ -135,7 +133,7 @@ class TwoLevels:
         self._taken[optimizer] = self._taken.get(optimizer, 0) + 1
         if self.strategy.every:
             return self._local.after_step(replicas, self._began.get(optimizer, self._local.clock))
-        if self._is_choosing and self._models.exchanges and self._timed in (None, optimizer):
+        if self._is_choosing and self._models.exchanges and not self._models.has_plain and self._timed in (None, optimizer):
             self._time_step(optimizer)
 
     def _step_scaled(self, original: Any, scaler: Any, optimizer: Optimizer, *args: Any, **kwargs: Any) -> Any:
@@ -191,7 +189,9 @@ class TwoLevels:
             return
         seconds = min(after - before for before, after in zip(self._computed, self._computed[1:]))
         choice, length = None, self._local.length or framework_progress()[1] or _ASSUMED_STEPS
-        if self._groups.position == 0:
+        if _ZERO in (type(o).__name__ for o in self._taken) or any(r.values.dtype == torch.float64 for r in _trained(optimizer)):
+            choice = "--strategy allreduce", f"local steps take neither {_ZERO} nor float64"
+        elif self._groups.position == 0:
             shapes = {str(i): r.parameter.shape for i, r in enumerate(_trained(optimizer)) if r.parameter.numel()}
             choice = recommend(shapes, self._groups.peer_comm, seconds, length)
         flags, reason = default().broadcast_object(choice)
