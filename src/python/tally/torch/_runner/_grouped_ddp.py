@@ -75,7 +75,8 @@ class GroupedDDP:
         replicas, buffers = _replicas.find(named.values()), functools.partial(_buffers, weakref.ref(ddp.module), ignored)
         frozen = [replica for replica in replicas if not replica.parameter.requires_grad]
         for replica in replicas:
-            replica.buffers = buffers if ddp.will_sync_module_buffers() else replica.buffers
+            if ddp.will_sync_module_buffers():
+                replica.buffers = buffers
             replica.may_be_unused, replica.left_out = ddp.find_unused_parameters, frozen if replica.parameter.requires_grad else ()
         for part in ddp.module.modules():
             if isinstance(part, (torch.nn.Embedding, torch.nn.EmbeddingBag)):
