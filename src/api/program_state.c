@@ -6,10 +6,9 @@
 
 #include "api/program_state.h"
 
-#include "tally/collective.h"
-
 #include "base/option.h"
 #include "comm/collective/butterfly/merge.h"
+#include "comm/comm.h"
 #include "parallel/plugin/state.h"
 #include "run/checkpoint/migrate.h"
 #include "run/config/config.h"
@@ -80,7 +79,7 @@ static tally_status check_same_step(tally_comm *c, const char *what, uint64_t st
 {
     uint64_t first = step;
 
-    TALLY_TRY(tally_broadcast(c, 0, &first, sizeof first));
+    TALLY_TRY(comm_broadcast(c, 0, &first, sizeof first));
     return tally_agree(c, step == first
                               ? TALLY_OK
                               : TALLY_FAIL(MISMATCH,

@@ -8,6 +8,7 @@
  * --class-weights.  Unless the model is pretrained, v and H v include frozen parameters. */
 
 #include "base/allocation.h"
+#include "comm/comm.h"
 #include "data/io/file_name.h"
 #include "data/source.h"
 #include "kernels/vector/dot.h"
@@ -127,7 +128,7 @@ static tally_status multiply(const job *j, tally_run *run, const tally_peers *al
     tally_objective *f = &run->net;
     tally_score score = {0};
 
-    TALLY_TRY(tally_broadcast(run->comm, 0, p->v, f->layout.length * sizeof *p->v));
+    TALLY_TRY(comm_broadcast(run->comm, 0, p->v, f->layout.length * sizeof *p->v));
     TALLY_TRY(tally_agree(run->comm, f->ops->value(f, run->w, p->samples, &score)));
     double sums[] = {score.loss_sum, (double)score.count};
     TALLY_TRY(all->sum(all->context, sums, 2));

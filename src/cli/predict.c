@@ -5,14 +5,13 @@
  * Memory does not depend on the size of the input.  In each round every rank predicts one part,
  * or one batch if the parts are few, and rank 0 writes the lines in the order of the input. */
 
-#include "tally/collective.h"
-
 #include "api/inference/inference.h"
 #include "base/aliases.h"
 #include "base/allocation.h"
 #include "base/scalar.h"
 #include "base/system/clock.h"
 #include "base/text.h"
+#include "comm/comm.h"
 #include "data/io/file_name.h"
 #include "model/model.h"
 #include "plan/request/names.h"
@@ -343,7 +342,7 @@ static tally_status divide_batches(const job *j, predictor *k)
             tally_status status = predict_round(k, &found);
             size_t samples = status ? SIZE_MAX : k->input.counts.samples;
 
-            TALLY_TRY(tally_broadcast(c, 0, &samples, sizeof samples));
+            TALLY_TRY(comm_broadcast(c, 0, &samples, sizeof samples));
             if (!status && samples != SIZE_MAX && samples != k->input.counts.samples)
                 status = TALLY_FAIL(FORMAT, "the input has other rows than on rank 0");
             TALLY_TRY(predict_ranks_collect(&k->ranks, status));
@@ -434,7 +433,7 @@ static tally_status choose_ranks(const job *j, predictor *k, tally_comm *c, bool
     uint64_t wanted =
         is_first && c->size > 1 && !k->input.is_stdin ? fingerprint(k) : 0;
 
-    TALLY_TRY(tally_broadcast(c, 0, &wanted, sizeof wanted));
+    TALLY_TRY(comm_broadcast(c, 0, &wanted, sizeof wanted));
     *works = is_first || (wanted && !open_predictor(j, k) && fingerprint(k) == wanted);
     tally_error_clear();
     TALLY_TRY(tally_comm_split(c, !*works, c->rank, &k->ranks.comm));

@@ -5,6 +5,7 @@
  * metrics of that step, where `tally report` finds it. */
 
 #include "base/file.h"
+#include "comm/comm.h"
 #include "data/messages/advice.h"
 #include "run/config/config.h"
 #include "run/metrics/probe_output.h"
@@ -125,7 +126,7 @@ static tally_status measure(const job *j, tally_run *run, uint64_t step, cli_tab
     double pace[2];
 
     if (c->rank == 0) read_pace(j->folder, pace);
-    TALLY_TRY(tally_broadcast(c, 0, pace, sizeof pace));
+    TALLY_TRY(comm_broadcast(c, 0, pace, sizeof pace));
     const tally_probe_point at = {run->w, pace[0], pace[1]};
     for (size_t i = 0; i < run->probes->count; i++) {
         const char *name = run->probes->at[i].ops->about.name;

@@ -49,6 +49,12 @@ enum {
     TALLY_OWN_CLOCK = 4004
 };
 
+/* tally_barrier, tally_broadcast and tally_gather_all for the library's own calls, which the
+ * watchdog compares: they send no signature, and a broadcast does not wait for all ranks. */
+tally_status comm_barrier(tally_comm *c);
+tally_status comm_broadcast(tally_comm *c, int root, void *p, size_t n);
+tally_status comm_gather_all(tally_comm *c, const void *mine, size_t n, void *all);
+
 /* tally_launch of comm self, even in a process that a launcher started as one of
  * several. */
 tally_status tally_launch_alone(tally_body body, void *context);

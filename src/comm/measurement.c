@@ -138,7 +138,7 @@ static tally_status find_links(tally_comm *c, link_survey *s)
     if (!status && c->rank == 0)
         status = tally_network_override(&first.net, &first.given);
     TALLY_TRY(tally_agree(c, status));
-    TALLY_TRY(tally_broadcast(c, 0, &first, sizeof first));
+    TALLY_TRY(comm_broadcast(c, 0, &first, sizeof first));
     if (first.checks_rdma) TALLY_TRY(tally_rdma_check(c));
     if (first.given) return tally_network_set(c, &first.net, NULL);
     TALLY_TRY(link_survey_open(s, c));
@@ -174,7 +174,7 @@ static tally_status find_racks(tally_comm *c, tally_network *net)
     bool is_given = link && *link;
 
     if (net->sites > 1 || net->slow.count || c->ops == &tally_comm_sim) return TALLY_OK;
-    TALLY_TRY(tally_broadcast(c, 0, &is_given, sizeof is_given));
+    TALLY_TRY(comm_broadcast(c, 0, &is_given, sizeof is_given));
     return is_given ? TALLY_OK
                     : link_find_racks(c, net->link[TALLY_BETWEEN_NODES], &net->racks);
 }

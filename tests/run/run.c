@@ -2,6 +2,7 @@
 
 #include "tally/tally.h"
 
+#include "comm/comm.h"
 #include "run/training/hooks.h"
 #include "support/arrays.h"
 #include "support/errand.h"
@@ -138,8 +139,8 @@ static tally_status call_another(tally_run *run, const tally_score *score, doubl
 {
     unsigned char bytes[16] = {0};
 
-    TALLY_TRY(tally_broadcast(run->comm, 0, bytes,
-                              run->step == 3 && run->comm->rank == 1 ? 16 : 8));
+    TALLY_TRY(comm_broadcast(run->comm, 0, bytes,
+                             run->step == 3 && run->comm->rank == 1 ? 16 : 8));
     return run_hooks_call(run, score, rate, stop);
 }
 

@@ -187,7 +187,7 @@ static tally_status check_same_tensors(tally_dist_optimizer *o)
 {
     uint64_t mine = tally_layout_hash(&o->objective.layout), first = mine;
 
-    TALLY_TRY(tally_broadcast(o->comm, 0, &first, sizeof first));
+    TALLY_TRY(comm_broadcast(o->comm, 0, &first, sizeof first));
     return tally_agree(o->comm, mine == first
                                     ? TALLY_OK
                                     : TALLY_FAIL(MISMATCH, "the tensors differ from "

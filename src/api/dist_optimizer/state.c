@@ -128,5 +128,5 @@ tally_status tally_dist_optimizer_restore(tally_dist_optimizer *o, const void *b
     if (!o->servers_optimize) return TALLY_OK;
     o->program.restored_updates =
         (uint64_t)fmin(fmax((double)*own_updates(o), 0), 0x1p53);
-    return tally_barrier(o->comm); /* no push may reach a server before its state */
+    return comm_barrier(o->comm); /* no push may reach a server before its state */
 }

@@ -124,7 +124,7 @@ tally_status tally_route_run(tally_comm *c, route r, int tag,
     return status;
 }
 
-tally_status tally_broadcast(tally_comm *c, int root, void *p, size_t n)
+tally_status comm_broadcast(tally_comm *c, int root, void *p, size_t n)
 {
     route r = {
         {TALLY_PG_BROADCAST, .peer = root},
@@ -158,12 +158,12 @@ static tally_status gather_deltas(tally_comm *c, const void *mine, size_t n, voi
     TALLY_TRY(tally_gather_to_root(c, mine, n, &table));
     size_t length = table ? tally_delta_encode(table, bytes, n, NULL) : 0;
 
-    TALLY_TRY(tally_broadcast(c, 0, &length, sizeof length));
+    TALLY_TRY(comm_broadcast(c, 0, &length, sizeof length));
     TALLY_SCOPED unsigned char *code = tally_allocate(length, 1);
 
     if (!code) return TALLY_FAIL(MEMORY, "no memory for %zu bytes of records", length);
     if (table) tally_delta_encode(table, bytes, n, code);
-    TALLY_TRY(tally_broadcast(c, 0, code, length));
+    TALLY_TRY(comm_broadcast(c, 0, code, length));
     tally_delta_decode(code, bytes, n, all);
     return TALLY_OK;
 }
@@ -184,7 +184,7 @@ static tally_status gather_directly(tally_comm *c, route r, const void *mine, si
     return status;
 }
 
-tally_status tally_gather_all(tally_comm *c, const void *mine, size_t n, void *all)
+tally_status comm_gather_all(tally_comm *c, const void *mine, size_t n, void *all)
 {
     if (c->size > TALLY_MAX_ALL_GATHER_RANKS && n > 0 && n <= MAX_DELTA_RECORD)
         return gather_deltas(c, mine, n, all);
@@ -215,12 +215,12 @@ tally_status tally_gather_new(tally_comm *c, const void *mine, size_t n, void *a
                                          "no memory for %zu bytes of each of %d ranks",
                                          n, c->size));
     TALLY_TRY(tally_agree(c, TALLY_OK));
-    return tally_gather_all(c, mine, n, records);
+    return comm_gather_all(c, mine, n, records);
 }
 
-tally_status tally_barrier(tally_comm *c)
+tally_status comm_barrier(tally_comm *c)
 {
-    TALLY_TRY(tally_gather_all(c, NULL, 0, NULL));
+    TALLY_TRY(comm_gather_all(c, NULL, 0, NULL));
     return TALLY_OK;
 }
 
@@ -274,7 +274,7 @@ static tally_status spread_sentence(tally_comm *c, int rank, tally_status worst)
         snprintf(e.sentence, sizeof e.sentence, "rank %d: %.*s",
                  tally_job_rank(c, rank), TALLY_SENTENCE_MOST - 32,
                  tally_error_sentence());
-    TALLY_TRY(tally_broadcast(c, rank, &e, sizeof e));
+    TALLY_TRY(comm_broadcast(c, rank, &e, sizeof e));
     if (c->rank != rank) tally_error_clear();
     tally_error_set_own(e.was_agreed ? was_own : c->rank == rank);
     return tally_error_set_cause(tally_error_adopt(worst, e.sentence), e.cause);

@@ -13,7 +13,7 @@ tally_status tally_route_reserve(const route *r, route_workspace *workspace);
 tally_status tally_route_run(tally_comm *c, route r, int tag,
                              route_workspace *workspace);
 
-/* tally_gather_all into a new array, after the ranks have agreed that each has the memory
+/* comm_gather_all into a new array, after the ranks have agreed that each has the memory
  * for it.  `all` is the address of its pointer, which the caller frees, also after a
  * failure.  Collective. */
 tally_status tally_gather_new(tally_comm *c, const void *mine, size_t n, void *all);

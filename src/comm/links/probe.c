@@ -319,7 +319,7 @@ tally_status link_probe_together(link_probe *p, size_t bytes, size_t repeats,
         TALLY_SCOPED double *all = NULL;
         double seconds = 0;
 
-        TALLY_TRY(tally_barrier(c));
+        TALLY_TRY(comm_barrier(c));
         if (c->rank < p->peer) {
             TALLY_TRY(i ? stream(p, ONE_WAY, bytes, 1) : ping(p, 3));
             TALLY_TRY(link_probe_finish(p));

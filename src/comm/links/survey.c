@@ -87,7 +87,7 @@ static tally_status measure_pending(link_survey *s)
 
         for (size_t i = 0; i < count; i++)
             TALLY_TRY(measure_pair(s, &t->pairs[round[i]], &f));
-        TALLY_TRY(tally_gather_all(c, &f, record, all));
+        TALLY_TRY(comm_gather_all(c, &f, record, all));
         for (size_t i = 0; i < count; i++) {
             link_pair *x = &t->pairs[round[i]];
 
@@ -252,6 +252,6 @@ tally_status link_survey_within_node(tally_comm *c, int node, tally_link_cost *l
     TALLY_TRY(tally_arena_check(&arena, "the messages that measure a link"));
     TALLY_TRY(measure_pair(&s, &(link_pair){node, node}, &f));
     *link = f.cost;
-    return tally_broadcast(c, tally_nodes_rank(c->topology, node, 0), link,
-                           sizeof *link);
+    return comm_broadcast(c, tally_nodes_rank(c->topology, node, 0), link,
+                          sizeof *link);
 }

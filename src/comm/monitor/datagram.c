@@ -9,9 +9,8 @@
 
 #include "comm/monitor/datagram.h"
 
-#include "tally/collective.h"
-
 #include "base/system/interface.h"
+#include "comm/comm.h"
 
 #include <assert.h>
 #include <sodium.h>
@@ -163,7 +162,7 @@ static tally_status share_settings(tally_datagrams *d, tally_comm *c)
         c, all ? tally_port_range_parse(getenv(TALLY_UDP_PORTS), &mine.range)
                : TALLY_FAIL(MEMORY, "no memory for %d port ranges", c->size));
 
-    if (!status) status = tally_gather_all(c, &mine, sizeof mine, all);
+    if (!status) status = comm_gather_all(c, &mine, sizeof mine, all);
     if (all && !status) status = check_interfaces(c, all);
     d->range = mine.range;
     for (int r = 0; all && !status && r < c->size; r++) {
@@ -187,7 +186,7 @@ static tally_status share_addresses(tally_datagrams *d, tally_comm *c)
                ? TALLY_OK
                : TALLY_FAIL(MEMORY, "no memory for %d hosts' addresses", c->nodes));
     if (!status)
-        status = tally_gather_all(c, mine, d->stride * sizeof *mine, d->addresses);
+        status = comm_gather_all(c, mine, d->stride * sizeof *mine, d->addresses);
     free(mine);
     return status;
 }
@@ -203,8 +202,8 @@ tally_status tally_datagrams_open(tally_datagrams **made, tally_comm *c)
     TALLY_TRY(tally_agree(c, tally_udp_open(&d->socket, d->range, c->nodes == 1)));
     gethostname(mine.host_name, sizeof mine.host_name - 1);
     mine.port = d->socket.port;
-    TALLY_TRY(tally_gather_all(c, &mine, sizeof mine, d->peers));
-    return tally_broadcast(c, 0, d->key, sizeof d->key);
+    TALLY_TRY(comm_gather_all(c, &mine, sizeof mine, d->peers));
+    return comm_broadcast(c, 0, d->key, sizeof d->key);
 }
 
 void tally_datagrams_close(tally_datagrams *d)

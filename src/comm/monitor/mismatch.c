@@ -9,10 +9,9 @@
 
 #include "comm/monitor/mismatch.h"
 
-#include "tally/collective.h"
-
 #include "base/allocation.h"
 #include "base/status.h"
+#include "comm/comm.h"
 #include "comm/job_ranks.h"
 #include "comm/monitor/trail.h"
 #include "comm/monitor/watch.h"
@@ -94,10 +93,10 @@ tally_status tally_mismatch_name(tally_comm *c)
     size_t count = tally_watch_recent(c, acts, TALLY_TRAIL_MOST);
     for (size_t k = 0; k < count; k++)
         mine.marks[k] = (mark){acts[k].number, acts[k].signature};
-    TALLY_TRY(tally_gather_all(c, &mine, sizeof mine, all));
+    TALLY_TRY(comm_gather_all(c, &mine, sizeof mine, all));
     uint64_t number = first_difference(all, c->size, &rank);
     describe_act(c, acts, count, number, text);
-    TALLY_TRY(tally_gather_all(c, text, sizeof text, texts));
+    TALLY_TRY(comm_gather_all(c, text, sizeof text, texts));
     tell_difference(c, all, number, rank, texts, sentence, sizeof sentence);
     return tally_error_adopt(TALLY_FAIL(MISMATCH, "%s", sentence), sentence);
 }

@@ -9,9 +9,8 @@
 
 #include "comm/monitor/reachability.h"
 
-#include "tally/collective.h"
-
 #include "base/scalar.h"
+#include "comm/comm.h"
 #include "comm/nodes.h"
 
 #include <poll.h>
@@ -113,7 +112,7 @@ static tally_status run_rounds(probe *p, tally_comm *c)
 {
     for (int round = 1;; round++) {
         send_probes(p);
-        TALLY_TRY(tally_barrier(c));
+        TALLY_TRY(comm_barrier(c));
         tally_status status = tally_agree(c, await_probes(p));
         if (!status || !tally_error_agreed() || round == ROUNDS) return status;
         tally_error_clear();

@@ -44,7 +44,7 @@ tally_status tally_local_split(tally_comm *c, int color, int key, int *max_conte
 
     if (!all || !members)
         return TALLY_FAIL(MEMORY, "no memory to split %d ranks", c->size);
-    TALLY_TRY(tally_gather_all(c, &mine, sizeof mine, all));
+    TALLY_TRY(comm_gather_all(c, &mine, sizeof mine, all));
     group.size = choose_members(all, c->size, color, members);
     for (int r = 0; r < group.size; r++) {
         if (members[r] == c->rank) group.rank = r;

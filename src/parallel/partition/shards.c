@@ -22,6 +22,7 @@
 
 static const tally_about *const members[] = {
 #define SHARDS(name) &tally_shards_##name.about,
+#include "comm/comm.h"
 #include "parallel/partition/list.def"
 #undef SHARDS
     NULL};
@@ -196,9 +197,9 @@ static tally_status open_all(tally_shards *shards, const tally_shards_ops *ops,
         return tally_agree(c, TALLY_FAIL(MEMORY, "no memory for %zu samples", rows));
     TALLY_TRY(tally_agree(c, c->rank ? TALLY_OK
                                      : partition(shards, ops, options, s, p, owner)));
-    TALLY_TRY(tally_broadcast(c, 0, owner, rows * sizeof *owner));
+    TALLY_TRY(comm_broadcast(c, 0, owner, rows * sizeof *owner));
     TALLY_TRY(
-        tally_broadcast(c, 0, shards->count, shards->ranks * sizeof *shards->count));
+        comm_broadcast(c, 0, shards->count, shards->ranks * sizeof *shards->count));
     return has_clients ? list_all_rows(shards, owner, rows)
                        : list_own_rows(shards, c->rank, owner, rows);
 }

@@ -6,6 +6,7 @@
 
 #include "base/declaration.h"
 #include "base/scalar.h"
+#include "comm/comm.h"
 #include "plan/method/validation.h"
 #include "run/balance/balance.h"
 #include "run/balance/global_batch.h"
@@ -188,7 +189,7 @@ tally_status run_open_shares(tally_run *run)
     TALLY_TRY(tally_agree(run->comm, tally_arena_check(&b->memory, "%zu shares", n)));
     s->samples.total = run_planned_batch(run);
     if (b->micro_batch) {
-        TALLY_TRY(tally_gather_all(run->comm, &b->micro_batch, sizeof *max, max));
+        TALLY_TRY(comm_gather_all(run->comm, &b->micro_batch, sizeof *max, max));
         s->samples.max = max;
         for (size_t r = 0; r < n; r++)
             if (n * max[r] < s->samples.total)

@@ -4,10 +4,9 @@
  * and these replace a change of the same step, which a kill may have left incomplete.
  * A run that repeats them keeps a copy in its manifest, so it resumes without the earlier folder. */
 
-#include "tally/collective.h"
-
 #include "base/file.h"
 #include "base/text.h"
+#include "comm/comm.h"
 #include "data/json.h"
 #include "run/balance/balance.h"
 #include "run/checkpoint/description.h"
@@ -151,7 +150,7 @@ tally_status run_read_shares(run_balance *b, const char *folder, const char *res
     TALLY_SCOPED uint64_t *own = r.changes;
 
     TALLY_TRY(tally_agree(c, status));
-    TALLY_TRY(tally_broadcast(c, 0, &r.count, sizeof r.count));
+    TALLY_TRY(comm_broadcast(c, 0, &r.count, sizeof r.count));
     uint64_t *changes = tally_arena_allocate(&b->memory, r.count, bytes);
 
     TALLY_TRY(tally_agree(
@@ -159,5 +158,5 @@ tally_status run_read_shares(run_balance *b, const char *folder, const char *res
     if (own) memcpy(changes, own, r.count * bytes);
     b->shares.changes = changes;
     b->shares.change_count = r.count;
-    return tally_broadcast(c, 0, changes, r.count * bytes);
+    return comm_broadcast(c, 0, changes, r.count * bytes);
 }

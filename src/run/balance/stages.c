@@ -5,11 +5,10 @@
  *
  * The result becomes --pipeline-shares, so a resumed run has the same stages. */
 
-#include "tally/collective.h"
-
 #include "base/declaration.h"
 #include "base/scalar.h"
 #include "base/text.h"
+#include "comm/comm.h"
 #include "plan/request/settings.h"
 #include "run/balance/balance.h"
 #include "run/config/config.h"
@@ -90,7 +89,7 @@ static tally_status cut_by_speed(tally_run *run)
         TALLY_TRY(record_shares(run, shares));
         const bool own = tally_footprint_exceeds(run, run->options, run->workers);
 
-        TALLY_TRY(tally_gather_all(c, &own, sizeof own, exceeds));
+        TALLY_TRY(comm_gather_all(c, &own, sizeof own, exceeds));
         if (reduce_shares(run, exceeds, shares)) continue;
         run_say(run, "--balance cuts the stages by speed%s: --pipeline-shares %.400s",
                 i ? " and memory" : "", run->options->pipeline_shares);

@@ -10,6 +10,7 @@
 #include "base/system/mapped_files.h"
 #include "base/text.h"
 #include "comm/collective/reduce.h"
+#include "comm/comm.h"
 #include "data/messages/advice.h"
 #include "parallel/plugin/state.h"
 #include "run/checkpoint/arrays.h"
@@ -134,7 +135,7 @@ static tally_status share(const tally_arrays *a, tally_comm *group)
         const tally_part *part = tally_arrays_part(a, i);
 
         if (a->to[i] && !(part && part->shard))
-            TALLY_TRY(tally_broadcast(group, 0, a->to[i], a->at[i].bytes));
+            TALLY_TRY(comm_broadcast(group, 0, a->to[i], a->at[i].bytes));
     }
     return TALLY_OK;
 }

@@ -134,7 +134,7 @@ static tally_status take_round(loading *l, report own)
 {
     own.done = l->progress.done;
     own.total = l->progress.total;
-    TALLY_TRY(tally_gather_all(l->comm, &own, sizeof own, l->reports));
+    TALLY_TRY(comm_gather_all(l->comm, &own, sizeof own, l->reports));
     tell(l, l->reports, l->comm->size);
     return check_progress(l);
 }
@@ -240,7 +240,7 @@ static tally_status transfer(const loading *l, int from, char *at)
     tally_comm *c = l->comm;
     const size_t bytes = l->reports[from].bytes;
 
-    if (l->reports[from].phase == GATHERS) return tally_broadcast(c, from, at, bytes);
+    if (l->reports[from].phase == GATHERS) return comm_broadcast(c, from, at, bytes);
     if (from != c->rank) return tally_receive(c, from, LOADING_TAG, at, bytes);
     for (int to = 0; to < c->size; to++)
         if (to != from && reaches(l, from, to))
@@ -264,7 +264,7 @@ static tally_status exchange(const loading *l, tally_passage own, tally_gathered
 
     if (!all->of || !at)
         return TALLY_FAIL(MEMORY, "no memory for an index of %zu bytes", total);
-    if (equal) TALLY_TRY(tally_gather_all(c, own.at, own.n, at));
+    if (equal) TALLY_TRY(comm_gather_all(c, own.at, own.n, at));
     for (int r = 0; r < c->size; r++) {
         if (!reaches(l, r, c->rank)) continue;
         if (r == c->rank && own.n) memcpy(at, own.at, own.n);

@@ -227,7 +227,7 @@ static tally_status exchange(const restoration *r,
         tally_max(TOTAL_WINDOW / (size_t)d->count, MIN_WINDOW), TRANSFER_MAX_WINDOW);
     copy_task t = {0};
 
-    TALLY_TRY(tally_barrier(d->keepers));
+    TALLY_TRY(comm_barrier(d->keepers));
     TALLY_TRY(transfer_open(r->transfer, (transfer_link){d->keepers, d->path,
                                                          .tag = DISK_RESTORE_TAG,
                                                          .window = window}));
@@ -316,7 +316,7 @@ static tally_status choose_checkpoint(restoration *r)
         TALLY_TRY(inventory_take(r->mine, d->path, c->unlisted_step));
         TALLY_TRY(tally_gather_to_root(d->keepers, r->mine, sizeof *r->mine, &r->all));
         if (r->all) *c = choose(r, c->unlisted_step);
-        TALLY_TRY(tally_broadcast(d->keepers, 0, c, sizeof *c));
+        TALLY_TRY(comm_broadcast(d->keepers, 0, c, sizeof *c));
     }
     if (c->unreadable_disk < 0) return TALLY_OK;
     return TALLY_FAIL(

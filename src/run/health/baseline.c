@@ -9,10 +9,9 @@
 
 #include "run/health/baseline.h"
 
-#include "tally/collective.h"
-
 #include "base/allocation.h"
 #include "base/scalar.h"
+#include "comm/comm.h"
 #include "data/holdout.h"
 #include "data/sparse_rows.h"
 #include "model/forward_gradient.h"
@@ -96,7 +95,7 @@ tally_status run_baseline_begin(tally_run *run)
     if (run->step > 0 && !(initial->samples >= 1 && initial->samples <= MAX_SCORED))
         initial->samples = 0;
     TALLY_TRY(tally_agree(run->comm, status));
-    TALLY_TRY(tally_broadcast(run->comm, 0, initial, sizeof *initial));
+    TALLY_TRY(comm_broadcast(run->comm, 0, initial, sizeof *initial));
     if (!isnan(initial->samples)) return TALLY_OK;
     const uint64_t samples = affordable_samples(run, MIN_SCORED, MAX_SCORED);
 

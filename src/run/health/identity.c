@@ -15,6 +15,7 @@
 #include "base/status.h"
 #include "base/system/build.h"
 #include "comm/collective/blocking.h"
+#include "comm/comm.h"
 #include "comm/job_ranks.h"
 #include "model/pretrained/hub/hub.h"
 #include "parallel/plugin/plugins.h"
@@ -231,9 +232,9 @@ static tally_status settle_options(tally_comm *c, const identity *all, int r,
 
     TALLY_TRY(tally_agree(c, tally_arena_check(&arena, "rank 0's options")));
     if (c->rank == 0) memcpy(theirs, mine, OPTIONS_MOST);
-    TALLY_TRY(tally_broadcast(c, 0, theirs, OPTIONS_MOST));
+    TALLY_TRY(comm_broadcast(c, 0, theirs, OPTIONS_MOST));
     if (c->rank == r) contrast_options(all, r, mine, theirs, sentence, most);
-    return tally_broadcast(c, r, sentence, most);
+    return comm_broadcast(c, r, sentence, most);
 }
 
 /* ---- the check ---- */
@@ -285,6 +286,6 @@ tally_status tally_identity_check(const job_outline *job, const tally_real *init
     tally_status status = tally_arena_check(&arena, "%d identities", c->size);
 
     TALLY_TRY(tally_agree(c, status ? status : describe(job, initial, &mine, options)));
-    TALLY_TRY(tally_gather_all(c, &mine, sizeof mine, all));
+    TALLY_TRY(comm_gather_all(c, &mine, sizeof mine, all));
     return compare(job, all, options);
 }

@@ -17,6 +17,7 @@
 #include "base/allocation.h"
 #include "base/status.h"
 #include "comm/collective/butterfly/merge.h"
+#include "comm/comm.h"
 #include "comm/job_ranks.h"
 #include "run/setup/stages.h"
 
@@ -85,10 +86,10 @@ static tally_status find_tensor(const replica *r, uint64_t *hash, int right,
     TALLY_TRY(tally_agree(c, tally_arena_check(&arena, "%zu hashes", count)));
     for (size_t t = 0; c->rank == right && t < count; t++)
         theirs[t] = digest_of(r, t);
-    TALLY_TRY(tally_broadcast(c, right, theirs, count * sizeof *theirs));
+    TALLY_TRY(comm_broadcast(c, right, theirs, count * sizeof *theirs));
     while (mine < count && is_close(theirs[mine], digest_of(r, mine), r->tolerance))
         mine++;
-    TALLY_TRY(tally_gather_all(c, &mine, sizeof mine, all));
+    TALLY_TRY(comm_gather_all(c, &mine, sizeof mine, all));
     *first = count;
     for (int k = 0; k < c->size; k++) {
         if (all[k] < *first) *first = all[k];
@@ -126,13 +127,12 @@ static tally_status take_over(tally_run *run, tally_comm *c, int right)
     tally_state *parts[] = {&run->rule.state, &run->exchange.state, &run->trainer_state,
                             &run->exchange.aggregator.state};
 
-    TALLY_TRY(
-        tally_broadcast(c, right, run->w, run->f->layout.length * sizeof *run->w));
+    TALLY_TRY(comm_broadcast(c, right, run->w, run->f->layout.length * sizeof *run->w));
     for (size_t k = 0; k < sizeof parts / sizeof *parts; k++)
         for (size_t i = 0; i < parts[k]->count; i++)
             if (parts[k]->slots[i].sharing == TALLY_SHARED)
                 TALLY_TRY(
-                    tally_broadcast(c, right, parts[k]->at[i], parts[k]->bytes[i]));
+                    comm_broadcast(c, right, parts[k]->at[i], parts[k]->bytes[i]));
     return TALLY_OK;
 }
 
@@ -150,14 +150,14 @@ static tally_status compare(const replica *r, const tally_comm *crew, int *right
 
     /* An agreement on this would double the hops, in the middle of training. */
     if (!hash) return TALLY_FAIL(MEMORY, "no memory for %d hashes", c->size);
-    TALLY_TRY(tally_gather_all(c, &mine, sizeof mine, hash));
+    TALLY_TRY(comm_gather_all(c, &mine, sizeof mine, hash));
     if (!memcmp(hash, hash + 1, (size_t)(c->size - 1) * sizeof *hash)) return TALLY_OK;
     int most = c->rank ? 0 : find_right(hash, c->size);
 
-    TALLY_TRY(tally_broadcast(c, 0, &most, sizeof most));
+    TALLY_TRY(comm_broadcast(c, 0, &most, sizeof most));
     TALLY_TRY(find_tensor(r, hash, most, &first));
     if (first == r->layout->count)
-        return r->equalized ? tally_broadcast(c, 0, r->equalized, bytes) : TALLY_OK;
+        return r->equalized ? comm_broadcast(c, 0, r->equalized, bytes) : TALLY_OK;
     list_ranks(crew, hash, c->size, most, base, ranks);
     *right = most;
     return TALLY_FAIL(
@@ -204,7 +204,7 @@ tally_status replicas_check_program(const replica *r, const char *notes)
 
     if (right < 0) return status;
     snprintf(lines, sizeof lines, "%s", notes);
-    TALLY_TRY(tally_broadcast(r->comm, right, lines, sizeof lines));
+    TALLY_TRY(comm_broadcast(r->comm, right, lines, sizeof lines));
     size_t line = 0, i = 0;
 
     for (; lines[i] && lines[i] == notes[i]; i++)
@@ -217,7 +217,7 @@ tally_status replicas_check_program(const replica *r, const char *notes)
              (int)strcspn(lines + line, "\n"), lines + line);
     TALLY_TRY(tally_merge_max(r->comm, &teller));
     if (teller)
-        TALLY_TRY(tally_broadcast(r->comm, (int)teller - 1, cause, sizeof cause));
+        TALLY_TRY(comm_broadcast(r->comm, (int)teller - 1, cause, sizeof cause));
     return fail_with(
         teller ? cause
                : "only some ranks have loaded or changed weights or optimizer "

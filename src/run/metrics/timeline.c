@@ -355,7 +355,7 @@ static tally_status meet(teller *t, const char *fresh, head *all)
     tally_comm *c = t->job->comm;
     head mine = head_of(t);
 
-    TALLY_TRY(tally_gather_all(c, &mine, sizeof mine, all));
+    TALLY_TRY(comm_gather_all(c, &mine, sizeof mine, all));
     t->from = -(double)INFINITY;
     for (int r = 0; r < c->size; r++)
         t->from = fmax(t->from, all[r].lost);

@@ -9,6 +9,7 @@
 #include "comm/collective/blocking.h"
 #include "comm/collective/records/fold.h"
 #include "comm/collective/reduce.h"
+#include "comm/comm.h"
 #include "run/checkpoint/description.h"
 #include "run/checkpoint/rewind/rewind.h"
 
@@ -55,7 +56,7 @@ tally_status branches_set_aside(tally_comm *keepers, const char *folder,
                                  ? clear_ancestors(folder, own, ids, keepers->size)
                                  : TALLY_OK));
     TALLY_TRY(
-        tally_broadcast(keepers, source, ids, (size_t)keepers->size * sizeof *ids));
+        comm_broadcast(keepers, source, ids, (size_t)keepers->size * sizeof *ids));
     branch = ids[keepers->rank];
     if (branch)
         fprintf(stderr,

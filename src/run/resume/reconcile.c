@@ -191,7 +191,7 @@ static tally_status agree_on_plan(keeper *k)
     TALLY_TRY(tally_agree(
         c, k->all ? make_plan(&k->plan, k->request, k->all, k->states, c->size)
                   : TALLY_OK));
-    TALLY_TRY(tally_broadcast(c, 0, &k->plan, sizeof k->plan));
+    TALLY_TRY(comm_broadcast(c, 0, &k->plan, sizeof k->plan));
     if (!k->plan.is_refused) return TALLY_OK;
     return tally_agree(
         c, TALLY_FAIL(FILE,
@@ -287,7 +287,7 @@ static tally_status copy_manifest(keeper *k)
 
     TALLY_TRY(tally_path(path, "%s/manifest.json", k->request->folder));
     if (receives && !hash) remove(path);
-    TALLY_TRY(tally_barrier(c));
+    TALLY_TRY(comm_barrier(c));
     TALLY_TRY(transfer_open(
         &k->transfer,
         (transfer_link){c, k->request->folder, .tag = DISK_RESTORE_TAG, .window = 2}));
@@ -373,7 +373,7 @@ static tally_status find_run(tally_comm *c, const char *resume,
     TALLY_TRY(tally_all_reduce_once(c, &root, 1, TALLY_INT64, TALLY_LARGEST));
     *name = '\0';
     if (!root) return TALLY_OK;
-    TALLY_TRY(tally_broadcast(c, (int)root - 1, paths, sizeof paths));
+    TALLY_TRY(comm_broadcast(c, (int)root - 1, paths, sizeof paths));
     TALLY_TRY(tally_path(name, "%s", paths[1]));
     return knows ? TALLY_OK : tally_path(run, "%s", paths[0]);
 }

@@ -4,6 +4,7 @@
 
 #include "base/declaration.h"
 #include "base/system/memory.h"
+#include "comm/comm.h"
 #include "model/forward_gradient.h"
 #include "model/net.h"
 #include "run/checkpoint/split/remote.h"
@@ -128,7 +129,7 @@ tally_status run_copy_shard(tally_run *run, bool restores)
 
     memcpy(restores ? s->w : s->copy, restores ? s->copy : s->w,
            s->layout.length * sizeof *s->w);
-    TALLY_TRY(tally_barrier(run->comm));
+    TALLY_TRY(comm_barrier(run->comm));
     return tally_agree(run->comm, served_model_read_dense(m, run->w));
 }
 

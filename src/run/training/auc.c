@@ -11,6 +11,7 @@
 #include "base/scalar.h"
 #include "comm/collective/butterfly/merge.h"
 #include "comm/collective/reduce.h"
+#include "comm/comm.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -92,7 +93,7 @@ static tally_status count_pairs(tally_comm *c, const auc_margins *sent, size_t m
     for (size_t first = 0; first < max_sent; first += chunk) {
         for (size_t i = 0; i < chunk; i++)
             own[i] = first + i < sent->count ? sent->at[first + i] : (float)NAN;
-        TALLY_TRY(tally_gather_all(c, own, chunk * sizeof *own, all));
+        TALLY_TRY(comm_gather_all(c, own, chunk * sizeof *own, all));
         for (size_t i = 0; i < ranks * chunk; i++)
             *twice +=
                 count_below(kept, all[i], false) + count_below(kept, all[i], true);

@@ -5,8 +5,7 @@
 
 #include "run/training/chosen.h"
 
-#include "tally/collective.h"
-
+#include "comm/comm.h"
 #include "model/buffers.h"
 #include "run/checkpoint/policy.h"
 #include "run/internals.h"
@@ -91,8 +90,8 @@ tally_status chosen_read(tally_run *run, const char *checkpoint)
                                          : TALLY_OK));
     if (run_has_sharded_table(run)) return run_copy_shard(run, false);
     if (is_divided) return TALLY_OK;
-    TALLY_TRY(tally_broadcast(run->crew, 0, m->state->at[0], m->state->bytes[0]));
-    return m->buffers ? tally_broadcast(run->crew, 0, m->buffers, buffer_bytes(run))
+    TALLY_TRY(comm_broadcast(run->crew, 0, m->state->at[0], m->state->bytes[0]));
+    return m->buffers ? comm_broadcast(run->crew, 0, m->buffers, buffer_bytes(run))
                       : TALLY_OK;
 }
 

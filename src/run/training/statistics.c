@@ -12,14 +12,13 @@
 
 #include "run/training/statistics.h"
 
-#include "tally/collective.h"
-
 #include "base/allocation.h"
 #include "base/declaration.h"
 #include "base/option.h"
 #include "base/scalar.h"
 #include "comm/collective/records/fold.h"
 #include "comm/collective/reduce.h"
+#include "comm/comm.h"
 #include "data/shards.h"
 #include "kernels/random/random.h"
 #include "model/buffers.h"
@@ -230,5 +229,5 @@ tally_status run_fit_statistics(tally_run *run, const tally_real *w,
                             replicas->rank == 0 || is_divided(run)
                                 ? fit_once(run, w, b, bytes, serving)
                                 : TALLY_OK));
-    return tally_broadcast(replicas, 0, b, bytes);
+    return comm_broadcast(replicas, 0, b, bytes);
 }

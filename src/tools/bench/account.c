@@ -8,6 +8,7 @@
 #include "base/allocation.h"
 #include "base/spec/pairs.h"
 #include "comm/collective/blocking.h"
+#include "comm/comm.h"
 #include "run/accounting.h"
 #include "run/internals.h"
 #include "run/training/hooks.h"
@@ -357,7 +358,7 @@ tally_status bench_account_take(tally_run *run, bench_extent extent,
     tally_error_clear();
     reading end = read_counters(run);
 
-    TALLY_TRY(tally_broadcast(run->comm, 0, &end.step, sizeof end.step));
+    TALLY_TRY(comm_broadcast(run->comm, 0, &end.step, sizeof end.step));
     if (!m.last.step) m.last = end;
     const record mine = record_of(run, &m);
     TALLY_SCOPED record *all = NULL;

@@ -78,11 +78,11 @@ tally_status bench_arena_traffic(bench_arena *a, uint64_t repeat)
     tally_comm *c = a->comm;
     bench_record mine = {0};
 
-    TALLY_TRY(tally_barrier(c));
+    TALLY_TRY(comm_barrier(c));
     double begin = tally_now(c);
     bench_traffic(a->v, a->w, a->layout.length);
     mine.seconds = tally_now(c) - begin;
-    TALLY_TRY(tally_gather_all(c, &mine, sizeof mine, a->records));
+    TALLY_TRY(comm_gather_all(c, &mine, sizeof mine, a->records));
     a->traffic[repeat] = 0;
     for (int r = 0; r < c->size; r++)
         a->traffic[repeat] = fmax(a->traffic[repeat], a->records[r].seconds);
@@ -231,7 +231,7 @@ static tally_status sum_up(bench_contender *o, bench_arena *a, uint64_t repeat,
 
     if (!status) status = bench_values_check(&a->values, o->check, o->tie, a->v, n);
     TALLY_TRY(tally_agree(a->comm, name_repeat(o, n, repeat, status)));
-    TALLY_TRY(tally_gather_all(a->comm, mine, sizeof *mine, a->records));
+    TALLY_TRY(comm_gather_all(a->comm, mine, sizeof *mine, a->records));
     status = compare(a->records, a->comm->size);
     TALLY_TRY(tally_agree(a->comm, name_repeat(o, n, repeat, status)));
     o->times[repeat] = o->sent = 0;
@@ -253,7 +253,7 @@ tally_status bench_contender_take(bench_contender *o, bench_arena *a, uint64_t r
     bench_values_make(&a->values, c, repeat);
     if (o->weights) bench_values_weigh(&a->values, o->weights, repeat);
     bench_values_write(&a->values, a->v, a->layout.length);
-    TALLY_TRY(tally_barrier(c));
+    TALLY_TRY(comm_barrier(c));
     double begin = tally_now(c);
     TALLY_TRY(exchange(a, o, repeat));
     mine.seconds = tally_now(c) - begin;

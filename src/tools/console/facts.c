@@ -6,6 +6,7 @@
 
 #include "base/declaration.h"
 #include "base/system/resident.h"
+#include "comm/comm.h"
 #include "run/health/binding.h"
 
 #include <math.h>
@@ -31,7 +32,7 @@ static tally_status look_around(tally_comm *c, cli_facts *facts)
 
     if (!all)
         return TALLY_FAIL(MEMORY, "no memory for the statistics of %d ranks", c->size);
-    tally_status status = tally_gather_all(c, &m, sizeof m, all);
+    tally_status status = comm_gather_all(c, &m, sizeof m, all);
     facts->hosts = 0;
     for (int r = 0; r < c->size && !status; r++) {
         facts->peak_rss_mib = fmax(facts->peak_rss_mib, all[r].peak_rss_mib);

@@ -53,7 +53,7 @@ tally_status cli_places_gather(tally_comm *c, cli_place **places)
             : TALLY_FAIL(MEMORY, "no memory for the placement of %d ranks", c->size);
     if (!status) status = tally_comm_explore(c);
     TALLY_TRY(tally_agree(c, status));
-    return tally_gather_all(c, &mine, sizeof mine, *places);
+    return comm_gather_all(c, &mine, sizeof mine, *places);
 }
 
 void cli_places_write(cli_table *t, cli_style style, const tally_comm *c,

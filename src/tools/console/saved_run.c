@@ -4,6 +4,7 @@
 
 #include "base/declaration.h"
 #include "base/mirror.h"
+#include "comm/comm.h"
 #include "model/pretrained/hub/adapter_folder.h"
 #include "model/pretrained/hub/hub.h"
 #include "model/tuning/tuning.h"
@@ -123,8 +124,8 @@ static tally_status load(tally_run *run, const tally_objective *f, tally_real *w
     *step = what.step;
     if (!status && why[0]) cli_say(stderr, "tally: warning: ", why);
     TALLY_TRY(tally_agree(c, status));
-    TALLY_TRY(tally_broadcast(c, 0, w, f->layout.length * sizeof *w));
-    return tally_broadcast(c, 0, what.buffers, what.kept->length * sizeof *w);
+    TALLY_TRY(comm_broadcast(c, 0, w, f->layout.length * sizeof *w));
+    return comm_broadcast(c, 0, what.buffers, what.kept->length * sizeof *w);
 }
 
 /* Frozen tensors that are not in the files of a base model are in the checkpoint. */

@@ -4,8 +4,7 @@
  * A file is made there (or in the nearest folder that exists), the other ranks look for
  * it, and it goes again.  A run works either way: docs/checkpoints.md. */
 
-#include "tally/collective.h"
-
+#include "comm/comm.h"
 #include "tools/doctor/doctor.h"
 
 #include <errno.h>
@@ -62,18 +61,18 @@ static tally_status try_together(const doctor *d, record *r)
     char name[600], mine[640];
     long long number[2] = {(long long)getpid(), (long long)(1e3 * tally_now(c))};
 
-    TALLY_TRY(tally_broadcast(c, 0, number, sizeof number));
+    TALLY_TRY(comm_broadcast(c, 0, number, sizeof number));
     snprintf(name, sizeof name, "%s/.tally-doctor-%lld-%lld", r->path, number[0],
              number[1]);
     if (c->rank == 0) r->error = try_writing(name);
-    TALLY_TRY(tally_barrier(c));
+    TALLY_TRY(comm_barrier(c));
     r->sees = access(name, F_OK) == 0;
     if (c->rank > 0 && !r->sees && doctor_leads(d, c->rank)) {
         snprintf(mine, sizeof mine, "%s-%d", name, c->rank);
         r->error = try_writing(mine);
         unlink(mine);
     }
-    TALLY_TRY(tally_barrier(c));
+    TALLY_TRY(comm_barrier(c));
     if (c->rank == 0) unlink(name);
     return TALLY_OK;
 }

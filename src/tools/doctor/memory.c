@@ -6,6 +6,7 @@
 
 #include "base/allocation.h"
 #include "comm/collective/blocking.h"
+#include "comm/comm.h"
 #include "comm/transport/mpi/library.h"
 #include "tools/doctor/doctor.h"
 
@@ -53,8 +54,8 @@ static tally_status read_leader(const doctor *d, int *error)
                                              0) != (ssize_t)sizeof seen)
         *error = errno;
     else if (c->node_rank > 0 && seen != leader->value)
-        *error = ESRCH;      /* another process has that number here */
-    return tally_barrier(c); /* nobody ends while it is read */
+        *error = ESRCH;     /* another process has that number here */
+    return comm_barrier(c); /* nobody ends while it is read */
 }
 
 static void try_window(tally_comm *c, record *r)

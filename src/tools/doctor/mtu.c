@@ -4,9 +4,8 @@
  * the first large one.  The doctor would hang too, so it sends datagrams of that size
  * first.  Like TCP, they adapt to a smaller MTU that ICMP reports. */
 
-#include "tally/collective.h"
-
 #include "base/allocation.h"
+#include "comm/comm.h"
 #include "tools/doctor/doctor.h"
 #include "tools/doctor/interfaces.h"
 
@@ -79,7 +78,7 @@ static tally_status find_min(tally_comm *c, int mine, int *min)
 
     TALLY_TRY(tally_agree(
         c, all ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for %d ranks", c->size)));
-    TALLY_TRY(tally_gather_all(c, &mine, sizeof mine, all));
+    TALLY_TRY(comm_gather_all(c, &mine, sizeof mine, all));
     *min = mine;
     for (int r = 0; all && r < c->size; r++)
         if (all[r] < *min) *min = all[r];
@@ -96,7 +95,7 @@ static tally_status probe(const doctor *d, const tally_datagrams *channel, int s
     *missed = 0;
     for (int round = 0; round < ROUNDS && *missed < c->size; round++) {
         if (leads) send_probe(channel, next_host(channel), size);
-        TALLY_TRY(tally_barrier(c));
+        TALLY_TRY(comm_barrier(c));
         received = received || receive_probe(channel, size);
         TALLY_TRY(find_min(c, received ? c->size : c->rank, missed));
     }

@@ -57,7 +57,7 @@ static uint64_t fit(tally_real *w, double seconds, double *took)
 /* A sum with so many rounds of computing between its start and its end. */
 static tally_status run(trial *t, uint64_t rounds, double *seconds)
 {
-    TALLY_TRY(tally_barrier(t->sum.task.comm));
+    TALLY_TRY(comm_barrier(t->sum.task.comm));
     double begin = tally_monotonic_seconds();
     TALLY_TRY(tally_sum_start(&t->sum, t->v, t->n));
     compute(t->w, rounds);
@@ -73,7 +73,7 @@ static tally_status measure(trial *t, record *r)
     t->n = FEW;
     TALLY_TRY(run(t, 0, &alone)); /* connects */
     TALLY_TRY(run(t, 0, &alone));
-    TALLY_TRY(tally_broadcast(t->sum.task.comm, 0, &alone, sizeof alone));
+    TALLY_TRY(comm_broadcast(t->sum.task.comm, 0, &alone, sizeof alone));
     if (alone < slow) t->n = VALUES;
     int times = alone < slow ? ROUNDS : 1;
     for (int k = 0; k < times; k++) {

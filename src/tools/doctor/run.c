@@ -127,7 +127,7 @@ static tally_status examine(doctor_job *j, doctor *d)
     if (c->rank == 0 && !j->json) print_head(d);
     for (int i = 0; i < CHECKS; i++)
         TALLY_TRY(run_check(d, checks[i]));
-    TALLY_TRY(tally_broadcast(c, 0, d->count, sizeof d->count));
+    TALLY_TRY(comm_broadcast(c, 0, d->count, sizeof d->count));
     j->wrong = d->count[DOCTOR_WRONG];
     if (c->rank != 0) return TALLY_OK;
     if (j->json) return print_json(d);

@@ -114,7 +114,7 @@ tally_status predict_ranks_sum(const predict_ranks *r, predict_counts *counts)
         tally_allocate((size_t)r->comm->size, sizeof *all);
 
     if (!all) return TALLY_FAIL(MEMORY, "no memory to count the predictions");
-    TALLY_TRY(tally_gather_all(r->comm, counts, sizeof *counts, all));
+    TALLY_TRY(comm_gather_all(r->comm, counts, sizeof *counts, all));
     *counts = all[0];
     for (int i = 1; i < r->comm->size; i++)
         predict_counts_add(counts, &all[i]);

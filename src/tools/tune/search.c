@@ -8,6 +8,7 @@
 #include "base/file.h"
 #include "base/status.h"
 #include "base/text.h"
+#include "comm/comm.h"
 #include "data/messages/advice.h"
 #include "parallel/plugin/plugins.h"
 #include "run/health/identity.h"
@@ -170,7 +171,7 @@ static tally_status find_best(tune_group *g, tally_trial *best)
 
     TALLY_TRY(agree(g->all, d && !found ? fail_all(&d->search) : TALLY_OK));
     if (found) *best = *found;
-    return tally_broadcast(g->all, 0, best, sizeof *best);
+    return comm_broadcast(g->all, 0, best, sizeof *best);
 }
 
 tally_status tune_search_best(tune_plan *plan, tally_comm *c, tally_trial *best)

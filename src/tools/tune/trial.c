@@ -8,6 +8,7 @@
 
 #include "tally/tally.h"
 
+#include "comm/comm.h"
 #include "plan/request/names.h"
 #include "run/config/config.h"
 #include "run/internals.h"
@@ -53,7 +54,7 @@ static tally_status check_pruning(trial *t, tally_run *run)
     t->report.check_epoch = t->report.epochs;
     if (run->crew->rank == 0) status = ask(t->group, &t->report, &reply);
     TALLY_TRY(tally_agree(run->crew, status));
-    TALLY_TRY(tally_broadcast(run->crew, 0, &reply, sizeof reply));
+    TALLY_TRY(comm_broadcast(run->crew, 0, &reply, sizeof reply));
     t->report.check_epoch = 0;
     t->reply.next_check = reply.next_check;
     t->report.cut = run->enough = !reply.continues;
@@ -151,7 +152,7 @@ tally_status tune_group_work(tune_group *g)
 
         if (g->comm->rank == 0) status = ask(g, &t.report, &t.reply);
         TALLY_TRY(tally_agree(g->comm, status));
-        TALLY_TRY(tally_broadcast(g->comm, 0, &t.reply, sizeof t.reply));
+        TALLY_TRY(comm_broadcast(g->comm, 0, &t.reply, sizeof t.reply));
         if (t.reply.trial >= 0) TALLY_TRY(run_trial(&t));
     } while (t.reply.trial >= 0);
     return g->scheduler ? tune_scheduler_serve(g->scheduler, true) : TALLY_OK;

@@ -48,7 +48,7 @@ static tally_status share(const admm *a, tally_request *requests)
     for (int group = 0; group < a->groups; group++) {
         const block b = block_of(a, group);
 
-        if (!b.is_direct) TALLY_TRY(tally_broadcast(c, b.root, b.values, b.bytes));
+        if (!b.is_direct) TALLY_TRY(comm_broadcast(c, b.root, b.values, b.bytes));
     }
     for (int i = 0; i < 2 * c->size; i++)
         TALLY_TRY(tally_wait(c, &requests[i], NULL));

@@ -278,7 +278,7 @@ static tally_status open_window(worker *h, const tally_real *w)
         h->state->next = h->state->done =
             step_reporter_done(&h->reporter) * (uint64_t)h->comm->size;
     }
-    return tally_barrier(c);
+    return comm_barrier(c);
 }
 
 static void close(worker *h)

@@ -250,7 +250,7 @@ static tally_status follow_recording(server_job *job)
     if (!job->options->replay) return TALLY_OK;
     TALLY_TRY(
         tally_agree(job->comm, job->comm->rank == 0 ? check_replay(job) : TALLY_OK));
-    return tally_broadcast(job->comm, 0, &job->in_flight, sizeof job->in_flight);
+    return comm_broadcast(job->comm, 0, &job->in_flight, sizeof job->in_flight);
 }
 
 static tally_status open(tally_run *run)

@@ -1,5 +1,6 @@
 #include "comm/collective/records/delta.h"
 #include "comm/collective/records/fold.h"
+#include "comm/comm.h"
 #include "support/expect.h"
 
 #include <stdio.h>
@@ -63,7 +64,7 @@ static tally_status gather(tally_comm *c, void *context)
     address all[MAX_RANKS], *at_root = NULL;
 
     (void)context;
-    TALLY_TRY(tally_gather_all(c, &mine, sizeof mine, all));
+    TALLY_TRY(comm_gather_all(c, &mine, sizeof mine, all));
     if (c->size == MAX_RANKS && c->rank % 16) /* a leaf: about 4 bytes for each port */
         cr_assert(lt(u64, c->traffic[TALLY_CONTROL].bytes_received, 5 * MAX_RANKS));
     TALLY_TRY(tally_gather_to_root(c, &mine, sizeof mine, &at_root));

@@ -1,5 +1,6 @@
 #include "parallel/exchange/exchange.h"
 
+#include "comm/comm.h"
 #include "parallel/exchange/cases.h"
 #include "support/expect.h"
 
@@ -19,7 +20,7 @@ static tally_status finish(tally_exchange *x, size_t k, tally_view *agreed)
     tally_span s = x->plan[k];
 
     agreed->values = values;
-    return tally_broadcast(x->comm, 0, values + s.first, s.count * sizeof *values);
+    return comm_broadcast(x->comm, 0, values + s.first, s.count * sizeof *values);
 }
 
 /* The broadcast goes over the control channel, which is not counted as the exchange. */

@@ -6,6 +6,7 @@
 #include "tally/sync.h"
 
 #include "base/allocation.h"
+#include "comm/comm.h"
 #include "parallel/codec/codec.h"
 #include "parallel/exchange/cases.h"
 #include "parallel/exchange/exchange.h"
@@ -307,7 +308,7 @@ static tally_status restore_on_some_ranks(tally_comm *c, void *context)
             g[i] = (tally_real)sin((double)i + c->rank);
         TALLY_TRY(tally_sync_finish(s, &g));
         memcpy(first, g, sizeof first);
-        TALLY_TRY(tally_broadcast(c, 0, first, sizeof first));
+        TALLY_TRY(comm_broadcast(c, 0, first, sizeof first));
         if (tally_sync_steps(s) != step || memcmp(first, g, sizeof first) != 0)
             return TALLY_FAIL(MISMATCH, "rank %d differs", c->rank);
         if (!state) TALLY_TRY(tally_sync_save(s, &state, &size));

@@ -2,6 +2,7 @@
 
 #include "tally/exchange.h"
 
+#include "comm/comm.h"
 #include "kernels/random/random.h"
 #include "parallel/exchange/exchange.h"
 #include "support/arrays.h"
@@ -128,7 +129,7 @@ static tally_status nothing_is_lost(const study *y, tally_exchange *x)
     }
     for (size_t i = 0; i < LENGTH; i++)
         sum[1][i] = (double)((tally_real *)x->state.at[0])[i];
-    TALLY_TRY(tally_gather_all(x->comm, sum, sizeof sum, all));
+    TALLY_TRY(comm_gather_all(x->comm, sum, sizeof sum, all));
     for (size_t i = 0; i < LENGTH; i++) {
         double out = 0;
 

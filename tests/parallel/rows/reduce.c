@@ -4,6 +4,7 @@
 
 #include "base/allocation.h"
 #include "comm/collective/blocking.h"
+#include "comm/comm.h"
 #include "comm/nodes.h"
 #include "support/expect.h"
 
@@ -193,7 +194,7 @@ static tally_status check_feedback(tally_comm *c, void *given)
         memset(found, 0, sizeof(tally_real[LENGTH]));
         tally_rows_scatter(s.value, WIDTH, s.row, s.count, found);
         memcpy(first, found, sizeof(tally_real[LENGTH]));
-        TALLY_TRY(tally_broadcast(c, 0, first, sizeof(tally_real[LENGTH])));
+        TALLY_TRY(comm_broadcast(c, 0, first, sizeof(tally_real[LENGTH])));
         for (size_t i = 0; i < LENGTH; i++) {
             if (!(found[i] <= first[i] && found[i] >= first[i]))
                 return TALLY_FAIL(MISMATCH, "rank %d differs in value %zu", c->rank, i);

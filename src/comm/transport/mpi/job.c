@@ -175,7 +175,7 @@ static tally_status share_cpus(mpi_state *s)
     if (!all) return TALLY_FAIL(MEMORY, "no memory for %d CPU bindings", c->size);
     tally_topology_place(&mine);
     if (c->size > TALLY_MAX_ALL_GATHER_RANKS) { /* it sends only the differences */
-        TALLY_TRY(tally_gather_all(c, &mine, sizeof mine, all));
+        TALLY_TRY(comm_gather_all(c, &mine, sizeof mine, all));
         c->traffic[TALLY_CONTROL] = (tally_traffic){0};
     } else {
         const int code = MPI_Allgather(&mine, (int)sizeof mine, MPI_BYTE, all,

@@ -6,11 +6,10 @@
 
 #include "run/checkpoint/rewind/healthy.h"
 
-#include "tally/collective.h"
-
 #include "base/declaration.h"
 #include "base/mirror.h"
 #include "base/strbuf.h"
+#include "comm/comm.h"
 #include "comm/transport/mpi/launcher.h"
 #include "data/json.h"
 #include "data/messages/advice.h"
@@ -100,7 +99,7 @@ tally_status healthy_begin(tally_run *run)
     TALLY_TRY(tally_agree(run->crew, run->crew->rank
                                          ? TALLY_OK
                                          : read_health(run->folder, run->config, &h)));
-    TALLY_TRY(tally_broadcast(run->crew, 0, &h, sizeof h));
+    TALLY_TRY(comm_broadcast(run->crew, 0, &h, sizeof h));
     o->initial = h.initial;
     o->recent = h.recent;
     o->best_window = h.best_window;
@@ -132,7 +131,7 @@ tally_status healthy_describe(tally_run *run)
                        o->advised_step,
                        run_outcome_is_degraded(o, run, NULL)};
 
-    TALLY_TRY(tally_broadcast(run->crew, 0, &h, sizeof h));
+    TALLY_TRY(comm_broadcast(run->crew, 0, &h, sizeof h));
     json_t *kept = json_array();
 
     add_step(kept, rewind_step(f->rewind));

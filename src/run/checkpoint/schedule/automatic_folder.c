@@ -5,10 +5,9 @@
 
 #include "run/checkpoint/schedule/automatic_folder.h"
 
-#include "tally/collective.h"
-
 #include "base/status.h"
 #include "base/text.h"
+#include "comm/comm.h"
 #include "data/messages/advice.h"
 #include "run/checkpoint/best.h"
 #include "run/checkpoint/checkpoint.h"
@@ -75,7 +74,7 @@ static tally_status open_in(tally_run *run, int place)
     char path[TALLY_PATH_MOST] = "";
 
     TALLY_TRY(tally_agree(c, c->rank == 0 ? make_in(place, "run", path) : TALLY_OK));
-    TALLY_TRY(tally_broadcast(c, 0, path, sizeof path));
+    TALLY_TRY(comm_broadcast(c, 0, path, sizeof path));
     const tally_status status = tally_folder_open(&run->folder, c, path, false);
 
     if (!status) return tally_agree(c, tally_settings_record(run->config, "out", path));

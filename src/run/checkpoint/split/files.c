@@ -172,7 +172,7 @@ tally_status split_files_verify(split_folder s, const tally_folder *f)
     survey v;
 
     TALLY_TRY(open_survey(&v, &arena, s, f->comm, false));
-    TALLY_TRY(tally_gather_all(f->comm, &f->keeper, sizeof f->keeper, v.of_rank));
+    TALLY_TRY(comm_gather_all(f->comm, &f->keeper, sizeof f->keeper, v.of_rank));
     return tally_agree(f->comm, verify_share(&v, s, f));
 }
 
@@ -250,7 +250,7 @@ static tally_status fetch_file(transfer *t, const survey *v, size_t i, int keepe
     const int receiver = v->sees[i] ? -1 : keeper;
     bool verifies = false;
 
-    TALLY_TRY(tally_gather_all(c, &receiver, sizeof receiver, receives));
+    TALLY_TRY(comm_gather_all(c, &receiver, sizeof receiver, receives));
     /* In place: a keeper is no higher than its ranks. */
     for (int r = 0; r < c->size; r++) {
         const int to = receives[r];

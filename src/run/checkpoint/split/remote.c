@@ -4,6 +4,7 @@
 
 #include "base/allocation.h"
 #include "base/scalar.h"
+#include "comm/comm.h"
 
 enum { BLOCK = 1 << 19 }; /* values */
 
@@ -40,7 +41,7 @@ tally_status remote_array_load(const tally_arrays *a, size_t i, FILE *stream,
         if (!group || group->rank == 0)
             *is_read &= fread(block, sizeof *block, span.count, stream) == span.count;
         if (group)
-            TALLY_TRY(tally_broadcast(group, 0, block, span.count * sizeof *block));
+            TALLY_TRY(comm_broadcast(group, 0, block, span.count * sizeof *block));
         a->remote.ops->write(a->remote.context, to.vector, span, block);
     }
     return TALLY_OK;

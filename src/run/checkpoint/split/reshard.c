@@ -9,6 +9,7 @@
 #include "base/scalar.h"
 #include "comm/collective/blocking.h"
 #include "comm/collective/reduce.h"
+#include "comm/comm.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -94,7 +95,7 @@ static tally_status read_everywhere(split_folder s, size_t i, tally_comm *c,
             c, TALLY_FAIL(FILE, "%s/%s is missing: copy it to any host of this run",
                           s.path, file->name));
     if (!found[ANY_LACKS]) return TALLY_OK;
-    return tally_broadcast(c, found[READER], *bytes, (size_t)file->stamp.bytes);
+    return comm_broadcast(c, found[READER], *bytes, (size_t)file->stamp.bytes);
 }
 
 static void copy_overlaps(const tally_safetensors *file, const tally_arrays *own,

@@ -69,7 +69,7 @@ static tally_status time_once(bench *b, int library, double *seconds)
     tally_comm *c = b->comm;
 
     bench_operands_renew(o);
-    TALLY_TRY(tally_barrier(c));
+    TALLY_TRY(comm_barrier(c));
     const double start = tally_now(c);
 
     TALLY_TRY(library == OWN

@@ -101,7 +101,7 @@ static bool is_scattered(const bench_operands *o, size_t i, bool native)
 
 static tally_status broadcast(bench_operands *o)
 {
-    return tally_broadcast(o->comm, 0, o->v, bytes_of(o));
+    return comm_broadcast(o->comm, 0, o->v, bytes_of(o));
 }
 
 static bool is_from_root(const bench_operands *o, size_t i, bool native)

@@ -74,7 +74,7 @@ tally_status bench_recipe_derive(bench_recipe *r, tally_comm *c, int hosts,
                                  cli_failure *failure)
 {
     TALLY_TRY(bench_subset_run(c, hosts, failure, read_recipe, r));
-    return tally_broadcast(c, 0, r->values, sizeof r->values);
+    return comm_broadcast(c, 0, r->values, sizeof r->values);
 }
 
 static bool entry_gives(const bench_candidate *x, const char *options)

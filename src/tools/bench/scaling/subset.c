@@ -53,7 +53,7 @@ tally_status bench_subset_run(tally_comm *c, int hosts, cli_failure *failure,
     const bool works = subset_contains(c, ranks, c->rank);
 
     TALLY_TRY(tally_comm_split(c, !works, c->rank, &subset));
-    if (works) status = tally_barrier(subset); /* they start together */
+    if (works) status = comm_barrier(subset); /* they start together */
     if (works && !status) status = auto_rejoin(&run, body(subset, &run, context));
     const bool is_agreed =
         !subset->ragged && (subset->size == 1 || tally_error_agreed());

@@ -74,7 +74,7 @@ tally_status strategies_nap_measure(tally_comm *c, const strategies_job *j,
 
     tally_comm_close(alone);
     TALLY_TRY(tally_agree(c, status));
-    return tally_broadcast(c, 0, nap, sizeof *nap);
+    return comm_broadcast(c, 0, nap, sizeof *nap);
 }
 
 tally_status strategies_nap_set(strategies_nap nap, settings *request, bool *is_set)

@@ -145,13 +145,13 @@ static tally_status end_window(balancer *b)
     decision d =
         b->comm->rank ? (decision){0} : decide(b, (const void *)b->gather.records);
 
-    TALLY_TRY(tally_broadcast(b->comm, 0, &d, sizeof d));
+    TALLY_TRY(comm_broadcast(b->comm, 0, &d, sizeof d));
     b->length = d.length;
     b->times = (balancer_times){0};
     b->step = 1;
     if (!d.changes_shares) return TALLY_OK;
-    TALLY_TRY(tally_broadcast(b->comm, 0, b->proposal,
-                              b->shares->samples.workers * sizeof *b->proposal));
+    TALLY_TRY(comm_broadcast(b->comm, 0, b->proposal,
+                             b->shares->samples.workers * sizeof *b->proposal));
     batch_shares_set(b->shares, b->proposal);
     return TALLY_OK;
 }

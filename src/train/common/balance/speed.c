@@ -72,7 +72,7 @@ tally_status balance_measure_speeds(tally_comm *c, double *speeds)
     TALLY_TRY(tally_agree(c, tally_arena_check(&arena, "two matrices")));
     const double own = c->ops->spend ? simulated_speed(c) : real_speed(matrices);
 
-    TALLY_TRY(tally_gather_all(c, &own, sizeof own, speeds));
+    TALLY_TRY(comm_gather_all(c, &own, sizeof own, speeds));
     for (int r = 0; r < c->size; r++)
         fastest = fmax(fastest, speeds[r]);
     for (int r = 0; r < c->size; r++)

@@ -66,7 +66,7 @@ static tally_status open_group(host_weights *h)
                                          (int)(numa_node % MAX_NUMA_NODES)
                                    : c->rank;
 
-    TALLY_TRY(tally_gather_all(c, &color, sizeof color, h->ranks));
+    TALLY_TRY(comm_gather_all(c, &color, sizeof color, h->ranks));
     for (int r = 0, n = 0; r < c->size; r++)
         if (h->ranks[r] == color) h->ranks[n++] = r;
     return tally_comm_split(c, color, c->rank, &h->group);

@@ -7,6 +7,7 @@
 
 #include "train/common/learner/rank_buffers.h"
 
+#include "comm/comm.h"
 #include "model/buffers.h"
 
 #include <stdlib.h>
@@ -57,7 +58,7 @@ tally_status rank_buffers_average(rank_buffers *b, learner_peers *peers, double 
 
     tally_buffers_save(b->f, b->mean);
     if (b->bytes == 0 || peers->comm->size == 1) return TALLY_OK;
-    TALLY_TRY(tally_broadcast(peers->comm, 0, b->mean, b->bytes));
+    TALLY_TRY(comm_broadcast(peers->comm, 0, b->mean, b->bytes));
     TALLY_TRY(peers->all.sum(peers, &total, 1));
     double share = total > 0 ? weight / total : 1.0 / peers->comm->size;
 

@@ -94,7 +94,7 @@ static tally_status compute_and_compare(work_replication *r, tally_comm *c,
     TALLY_TRY(tally_fold_start(&r->samples, &mine));
     TALLY_TRY(tally_fold_wait(&r->samples));
     if (c->rank == 0) *t = summarize((const void *)r->samples.records, c->size);
-    TALLY_TRY(tally_broadcast(c, 0, t, sizeof *t));
+    TALLY_TRY(comm_broadcast(c, 0, t, sizeof *t));
     if (t->differences) r->is_allowed = false;
     return TALLY_OK;
 }

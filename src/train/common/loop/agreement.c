@@ -132,7 +132,7 @@ static tally_status fail_diverged(step_agreement *a)
         snprintf(message, sizeof message, "%.600s; %s%s", tally_error_sentence(),
                  byzantine_divergence_advice(a->attack), hint);
     }
-    TALLY_TRY(tally_broadcast(a->comm, 0, message, sizeof message));
+    TALLY_TRY(comm_broadcast(a->comm, 0, message, sizeof message));
     return tally_error_adopt(TALLY_FAIL(DIVERGED, "%s", message), message);
 }
 

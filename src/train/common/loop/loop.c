@@ -427,7 +427,7 @@ static tally_status take_steps(train_loop *l)
 
     comm_usage_switch(l->comm, COMM_SETUP);
     TALLY_TRY(tally_comm_set_clock(l->comm));
-    TALLY_TRY(tally_barrier(l->comm)); /* the ranks set their clocks in turn */
+    TALLY_TRY(comm_barrier(l->comm)); /* the ranks set their clocks in turn */
     comm_usage_switch(l->comm, COMM_GRADIENTS);
     l->learner->control.barrier = (trainer_barrier){wait_for_all, l};
     allow_idling(l, &run->spent);

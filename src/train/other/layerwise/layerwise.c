@@ -8,6 +8,7 @@
 #include "base/scalar.h"
 #include "base/stop.h"
 #include "comm/collective/blocking.h"
+#include "comm/comm.h"
 #include "train/common/learner/learner.h"
 #include "train/common/observer.h"
 #include "train/common/stages/model.h"
@@ -55,8 +56,8 @@ static const tally_slot slots[] = {
 static tally_status share(tally_comm *c, int root, tally_real *v, tally_span first,
                           tally_span last)
 {
-    return tally_broadcast(c, root, v + first.first,
-                           (last.first + last.count - first.first) * sizeof *v);
+    return comm_broadcast(c, root, v + first.first,
+                          (last.first + last.count - first.first) * sizeof *v);
 }
 
 static tally_status share_layers(tally_run *run)

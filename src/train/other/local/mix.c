@@ -2,7 +2,6 @@
 
 #include "train/other/local/mix.h"
 
-#include "tally/collective.h"
 #include "tally/exchange.h"
 
 #include "base/declaration.h"
@@ -190,8 +189,8 @@ static tally_status unify_group(tally_mix *m)
     for (size_t i = 0; i < sizeof states / sizeof(const tally_state *); i++)
         for (size_t k = 0; k < states[i]->count; k++)
             if (states[i]->slots[k].sharing == TALLY_PRIVATE && states[i]->bytes[k])
-                TALLY_TRY(tally_broadcast(m->group, 0, states[i]->at[k],
-                                          states[i]->bytes[k]));
+                TALLY_TRY(
+                    comm_broadcast(m->group, 0, states[i]->at[k], states[i]->bytes[k]));
     return TALLY_OK;
 }
 
@@ -219,6 +218,7 @@ static cost_function *cost_function_of(const tally_about *about)
 {
 #define MIX(name)                                                                      \
     if (about == &tally_mix_##name.about) return mix_cost_##name;
+#include "comm/comm.h"
 #include "train/other/local/list.def"
 #undef MIX
     return NULL;

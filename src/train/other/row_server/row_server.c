@@ -92,7 +92,7 @@ static tally_status train_round(tally_run *run, row_worker *w, row_step_score *s
     memset(scores, 0, (steps + 1) * sizeof *scores);
     w->gradient_seconds = 0;
     row_service_set_step(&w->model->service, run->step);
-    TALLY_TRY(tally_barrier(c));
+    TALLY_TRY(comm_barrier(c));
     const double begin = tally_now(c), blocked = tally_blocked(c);
 
     TALLY_TRY(row_worker_train(w, run->step, end, scores));
@@ -104,7 +104,7 @@ static tally_status train_round(tally_run *run, row_worker *w, row_step_score *s
                                tally_blocked(c) - blocked};
 
     run->learner->gradient_norm = w->clip ? w->norm : w->model->service.shard.norm;
-    TALLY_TRY(tally_barrier(c)); /* a rank that fails in the report serves no more */
+    TALLY_TRY(comm_barrier(c)); /* a rank that fails in the report serves no more */
     return report(run, scores, steps, spent, scores[steps].count > 0);
 }
 
@@ -116,7 +116,7 @@ static tally_status hash_shards(served_model *m, tally_comm *c)
 
     TALLY_TRY(tally_gather_to_root(c, &own, sizeof own, &all));
     if (all) m->hash = XXH3_64bits(all, (size_t)c->size * sizeof *all);
-    return tally_broadcast(c, 0, &m->hash, sizeof m->hash);
+    return comm_broadcast(c, 0, &m->hash, sizeof m->hash);
 }
 
 static tally_status log_pushes(tally_run *run, const row_worker *w)

@@ -139,5 +139,5 @@ tally_status tally_store_publish_buffers(tally_store *s)
 
     if (s->buffers) tally_buffers_restore(job->f, s->buffers);
     if (s->servers == 1 || length_of(s) == 0) return TALLY_OK;
-    return tally_broadcast(s->group, 0, job->f->buffers, bytes_of(s));
+    return comm_broadcast(s->group, 0, job->f->buffers, bytes_of(s));
 }

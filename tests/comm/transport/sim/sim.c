@@ -6,6 +6,7 @@
 
 #include "base/stop.h"
 #include "base/system/clock.h"
+#include "comm/comm.h"
 #include "kernels/machine/simulated_team.h"
 #include "kernels/machine/team.h"
 #include "support/expect.h"
@@ -515,7 +516,7 @@ static tally_status many(tally_comm *c, void *context)
 {
     double *times = context;
 
-    TALLY_TRY(tally_barrier(c));
+    TALLY_TRY(comm_barrier(c));
     times[c->rank] = tally_now(c);
     return TALLY_OK;
 }

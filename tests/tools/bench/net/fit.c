@@ -79,7 +79,7 @@ static tally_status measure(tally_comm *c, void *context)
     memcpy(a->sim, sim.comm, sizeof a->sim);
     link_survey_close(&s);
     if (c->rank == 0) memcpy(a->links, links, sizeof links);
-    TALLY_TRY(tally_barrier(c));
+    TALLY_TRY(comm_barrier(c));
     cr_assert(memcmp(a->links, links, sizeof links) == 0, "rank %d", c->rank);
     return TALLY_OK;
 }

@@ -6,6 +6,7 @@
 #include "tally/exchange.h"
 
 #include "comm/collective/choice.h"
+#include "comm/comm.h"
 #include "parallel/exchange/exchange.h"
 #include "support/expect.h"
 #include "train/common/cost.h"
@@ -36,7 +37,7 @@ static tally_status exchange(tally_comm *c, void *context)
     cr_assert(v != NULL);
     expect_ok(tally_layout_add(&layout, "v", TALLY_WEIGHT, 1, &t->values));
     expect_ok(tally_exchange_open(&x, t->spec, c, &layout, &plan, 1, 1));
-    expect_ok(tally_barrier(c));
+    expect_ok(comm_barrier(c));
     tally_spend(c, 1 - tally_now(c));
     expect_ok(tally_exchange_all(&x, 0, v));
     t->seconds = fmax(t->seconds, tally_now(c) - 1);
