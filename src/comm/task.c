@@ -286,7 +286,8 @@ tally_status tally_poll(tally_comm *c)
 typedef struct vigil { /* one wait, while tasks that spin are under way */
     unsigned rounds;
     double start, patience;
-    double nap_from; /* on the monotonic clock; 0: not yet set */
+    double nap_from;   /* on the monotonic clock; 0: not yet set */
+    uint64_t received; /* under a virtual clock: the messages up to `start` */
 } vigil;
 
 /* After some rounds in vain: yields, then naps, and reports a wait that lasts
@@ -301,18 +302,35 @@ static void rest(vigil *w, tally_comm *c, const tally_task *t)
 
     if (w->nap_from <= 0) w->nap_from = time + TALLY_POLL_LONG;
     /* The awaited rank may first need a message that this one has started. */
-    if (time >= w->nap_from && c->ops->poll && !c->ops->spend) c->ops->poll(c);
+    if (time >= w->nap_from && c->ops->poll) c->ops->poll(c);
     if (time < w->nap_from)
         sched_yield();
     else
         nanosleep(&nap, NULL);
     if (!c->stalled || !(c->patience > 0) || isinf(c->patience)) return;
-    double now = c->ops->spend ? tally_now(c) : tally_running_seconds();
+    double now = tally_running_seconds();
     if (w->patience <= 0) *w = (vigil){w->rounds, now, c->patience, w->nap_from};
     if (now - w->start < w->patience) return;
     c->stalled(c->stalled_context, c, t->requests[0].peer, t->requests[0].tag,
                w->patience);
     w->patience *= 2;
+}
+
+/* A virtual clock stands still while a rank polls.  So the rank blocks for a fraction of the time
+ * since its last message, and after days for ever, which lets the simulator find a deadlock. */
+static tally_status rest_in_simulation(vigil *w, tally_comm *c)
+{
+    const double now = tally_now(c);
+    uint64_t received = 1;
+    bool moved;
+
+    for (int channel = 0; channel < TALLY_CHANNELS; channel++)
+        received += c->traffic[channel].messages_received;
+    if (received != w->received) *w = (vigil){.start = now, .received = received};
+    const double idle = now - w->start;
+
+    return advance_next(c, idle < 1e6 ? now + 1e-5 + idle / 8 : (double)INFINITY,
+                        &moved);
 }
 
 static tally_status wait_for(tally_task *t)
@@ -334,8 +352,11 @@ static tally_status wait_for(tally_task *t)
         const double calls = comm_call_seconds ? *comm_call_seconds : 0;
         TALLY_TRY(advance_each(c));
         if (comm_call_seconds) *comm_call_seconds = calls; /* these count as blocked */
-        if (!t->done && first_that_spins(c)) rest(&w, c, spinning);
+        const bool rests = !t->done && first_that_spins(c);
+
+        if (rests && !c->ops->spend) rest(&w, c, spinning);
         count_blocked(c, begin);
+        if (rests && c->ops->spend) TALLY_TRY(rest_in_simulation(&w, c));
     }
     return TALLY_OK;
 }

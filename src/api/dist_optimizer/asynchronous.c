@@ -60,7 +60,6 @@ static tally_status yield_and_serve(tally_dist_optimizer *o)
 {
     serving s = {.none = {.peer = TALLY_ANY}, .o = o};
 
-    if (o->comm->ops->spend) return coroutine_yield(&o->trainer); /* no real time */
     s.task = (tally_task){.comm = o->comm,
                           .advance = advance,
                           .requests = &s.none,
@@ -218,7 +217,7 @@ static tally_status stop_if_all_arrived(tally_dist_optimizer *o)
     return status;
 }
 
-/* A simulated rank serves only while it pushes. */
+/* A simulated rank does not serve while it naps. */
 static tally_status wait_for_next_push(tally_dist_optimizer *o)
 {
     const tally_consistency_ops *c = tally_consistency_of(&o->run);

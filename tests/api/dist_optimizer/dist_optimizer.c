@@ -355,6 +355,39 @@ Test(dist_optimizer, the_server_applies_every_update_once)
     expect_ok(tally_launch("self", push_uneven_counts, NULL));
 }
 
+/* The last rank needs the servers of the others, which wait for it in a collective. */
+static tally_status wait_between_steps(tally_comm *c, void *context)
+{
+    tally_real w[LENGTH];
+    tally_dist_optimizer *o;
+    int32_t count = 1;
+
+    tally_status status = open_optimizer(&o, c, (options){"strategy", "async"}, w);
+    if (!status) status = take_steps(o, c->rank, c->rank == c->size - 1 ? 20 : 1, w);
+    if (!status) status = context && c->rank ? TALLY_OK : tally_barrier(c);
+    if (!status && !context) {
+        expect_ok(take_steps(o, c->rank, 1 + c->rank, w));
+        expect_ok(tally_all_reduce(c, &count, 1, TALLY_INT32, TALLY_ADD));
+        cr_assert(eq(int, count, c->size));
+        cr_assert(lt(dbl, tally_now(c), 1));
+    }
+    if (!status && !context) status = tally_dist_optimizer_finish(o, w);
+    tally_dist_optimizer_close(o);
+    return status;
+}
+
+Test(dist_optimizer, a_simulated_server_serves_inside_collectives)
+{
+    expect_ok(tally_launch("sim:ranks=2", wait_between_steps, NULL));
+    expect_ok(tally_launch("sim:ranks=4,node=2,seed=3", wait_between_steps, NULL));
+}
+
+Test(dist_optimizer, a_simulated_server_does_not_wait_for_ever_in_a_barrier)
+{
+    expect_fail(tally_launch("sim:ranks=2", wait_between_steps, &(bool){true}),
+                DEADLOCK, "which has ended");
+}
+
 /* Under a constant gradient, each update of Adam moves a weight by the learning rate. */
 static tally_status count_adam_updates(tally_comm *c, void *context)
 {
