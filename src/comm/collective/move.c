@@ -57,11 +57,15 @@ uint64_t tally_sum_bytes(const tally_comm *c, tally_sum_algorithm algorithm, int
     return sum;
 }
 
-/* In a ring, a rank sends to one neighbour and receives from the other. */
+/* In a ring, a rank sends to one neighbour and receives from the other.  Each of the two laps
+ * leaves out one block. */
 void tally_count_modelled(tally_comm *c, int tag, size_t n)
 {
     tally_traffic *traffic = &c->traffic[tag_channel(tag)];
-    uint64_t bytes = tally_sum_bytes(c, TALLY_SUM_RING, c->rank, n);
+    uint64_t bytes =
+        sizeof(tally_real) *
+        (2 * n - tally_ring_block((c->rank + 1) % c->size, c->size, n).count -
+         tally_ring_block((c->rank + 2) % c->size, c->size, n).count);
     uint64_t messages = 2 * ((uint64_t)c->size - 1);
 
     tally_count_written(c, (c->rank + 1) % c->size, tag, bytes);
