@@ -410,6 +410,10 @@ static tally_status initialise_for_open(const mpi_options *o, const void *from,
         return TALLY_FAIL(UNSUPPORTED,
                           "a communicator was given, but MPI is not initialized: "
                           "call MPI_Init_thread first");
+    if (from && *(const MPI_Comm *)from == MPI_COMM_NULL)
+        return TALLY_FAIL(OPTION,
+                          "the communicator is MPI_COMM_NULL: a rank that is not a "
+                          "member of a communicator must not pass it to Tally");
     TALLY_TRY(initialise(o->start, owns_mpi, &level));
     if (*owns_mpi) {
         finalize_timeout = o->start;
