@@ -29,7 +29,8 @@ program loop
     end do
 
     call sync%end()
-    if (ranks%rank == 0) print "(i0, a, f0.2)", ranks%size, " ranks: w[500] = ", w(501)
+    call ranks%all_reduce(w(501))
+    if (ranks%rank == 0) print "(i0, a, f0.2)", ranks%size, " ranks: w[500] = ", w(501)/ranks%size
     call sync%close()
     call ranks%close()
 end program

@@ -1,9 +1,9 @@
 /* collective.h — what all ranks do together, written once over messages.
  *
- * Four split-phase collectives (open, start, poll as you compute, wait, close): a sum,
- * a gathering of small records, "each shard to its owner, the owner combines, all get
- * the result", and letters of any length from each to each.  They allocate in open
- * only.  Then some blocking ones for set-up. */
+ * Four split-phase collectives (open, start, poll as you compute, wait, close) allocate in open only, and trust the
+ * ranks to pass the same lengths.  The blocking barrier, broadcast, all-gather and all-reduce compare the call, type,
+ * length, operator and root between the ranks.  If these differ, no rank gets another's values, and all return
+ * TALLY_MISMATCH with a message that names two ranks and their calls.  The communicator remains usable. */
 
 #ifndef TALLY_COLLECTIVE_H
 #define TALLY_COLLECTIVE_H

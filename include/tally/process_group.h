@@ -156,6 +156,12 @@ TALLY_API void tally_pg_describe(tally_pg_work *work, char *text, size_t capacit
 /* Gives up the handle; an unfinished operation continues.  NULL is fine. */
 TALLY_API void tally_pg_release(tally_pg_work *work);
 
+/* A blocking barrier, broadcast or all-reduce of any type among all ranks of c, in place and
+ * without a world.  The ranks compare their calls as in collective.h, and also `description`:
+ * an optional text, such as the shape of an array, that stands for the call in an error. */
+TALLY_API tally_status tally_pg_run(tally_comm *c, const tally_pg_call *call,
+                                    void *data, size_t bytes, const char *description);
+
 #ifdef __cplusplus
 }
 #endif

@@ -39,7 +39,9 @@ module tally
         procedure :: barrier => comm_barrier
         procedure :: close => comm_close
         procedure, private :: reduce_real32, reduce_real64, reduce_int32, reduce_int64
-        generic :: all_reduce => reduce_real32, reduce_real64, reduce_int32, reduce_int64
+        procedure, private :: scalar_real32, scalar_real64, scalar_int32, scalar_int64
+        generic :: all_reduce => reduce_real32, reduce_real64, reduce_int32, reduce_int64, &
+                                 scalar_real32, scalar_real64, scalar_int32, scalar_int64
     end type
 
     type, public :: tally_sync
@@ -245,6 +247,42 @@ contains
         integer, intent(out), optional :: stat
 
         call reduce(self, c_loc(v), size(v, kind=c_size_t), 3, how, stat)
+    end subroutine
+
+    subroutine scalar_real32(self, v, how, stat)
+        class(tally_comm), intent(in) :: self
+        real(real32), intent(inout), target :: v
+        integer, intent(in), optional :: how
+        integer, intent(out), optional :: stat
+
+        call reduce(self, c_loc(v), 1_c_size_t, 0, how, stat)
+    end subroutine
+
+    subroutine scalar_real64(self, v, how, stat)
+        class(tally_comm), intent(in) :: self
+        real(real64), intent(inout), target :: v
+        integer, intent(in), optional :: how
+        integer, intent(out), optional :: stat
+
+        call reduce(self, c_loc(v), 1_c_size_t, 1, how, stat)
+    end subroutine
+
+    subroutine scalar_int32(self, v, how, stat)
+        class(tally_comm), intent(in) :: self
+        integer(int32), intent(inout), target :: v
+        integer, intent(in), optional :: how
+        integer, intent(out), optional :: stat
+
+        call reduce(self, c_loc(v), 1_c_size_t, 2, how, stat)
+    end subroutine
+
+    subroutine scalar_int64(self, v, how, stat)
+        class(tally_comm), intent(in) :: self
+        integer(int64), intent(inout), target :: v
+        integer, intent(in), optional :: how
+        integer, intent(out), optional :: stat
+
+        call reduce(self, c_loc(v), 1_c_size_t, 3, how, stat)
     end subroutine
 
     subroutine reduce(self, v, n, kind, how, stat)

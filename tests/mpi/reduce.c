@@ -2,6 +2,7 @@
 
 #include "tally/collective.h"
 
+#include "comm/checked_calls.h"
 #include "comm/process_group/world.h"
 #include "comm/transport/mpi/library.h"
 
@@ -80,13 +81,7 @@ static tally_status one_window_serves_all_lengths(tally_comm *c)
 
 static tally_status different_calls_fail_on_all_ranks(tally_comm *c)
 {
-    TALLY_TRY(expect(tally_all_reduce(c, floats, c->rank ? 1 : MAX_VALUES,
-                                      TALLY_FLOAT32, TALLY_ADD) == TALLY_MISMATCH,
-                     "the status for different lengths"));
-    TALLY_TRY(
-        expect(tally_all_reduce(c, floats, 1, TALLY_FLOAT32,
-                                c->rank ? TALLY_ADD : TALLY_LEAST) == TALLY_MISMATCH,
-               "the status for different operators"));
+    TALLY_TRY(check_different_calls(c, 1));
     return reduce(c, MAX_VALUES);
 }
 
@@ -239,6 +234,7 @@ static tally_status run(tally_comm *job, void *context)
     windows = 0;
     TALLY_TRY(tally_comm_split(job, 0, job->rank, &c));
     c->ops = &ops;
+    TALLY_TRY(check_different_calls(c, 1)); /* the first calls go by messages */
     TALLY_TRY(one_window_serves_all_lengths(c));
     TALLY_TRY(different_calls_fail_on_all_ranks(c));
     TALLY_TRY(messages_advance_meanwhile(c));

@@ -5,7 +5,7 @@
 
 #include "tally/collective.h"
 
-/* The result of tally_all_reduce, but the communicator keeps no memory for later calls. */
+/* The result of tally_all_reduce, without its comparison, and with no memory kept for later calls. */
 tally_status tally_all_reduce_once(tally_comm *c, void *v, size_t n, tally_kind kind,
                                    tally_operator how);
 

@@ -28,11 +28,10 @@ bool tally_shm_private_fits(const tally_comm *c);
 /* tally_shm_start for any type and operator.  `call` is borrowed until the end. */
 struct tally_pg_call;
 void tally_shm_start_reduction(tally_shm *m, const struct tally_pg_call *call, void *v,
-                               size_t bytes);
+                               size_t bytes, uint64_t signature);
 
-/* After such a reduction: a rank that passed another length, type or operator, or -1.  With
- * such a rank, no vector has changed. */
-int tally_shm_mismatch(const tally_shm *m);
+/* After such a reduction: whether the ranks' signatures differ.  Then no vector has changed. */
+bool tally_shm_has_mismatch(const tally_shm *m);
 
 /* Starts summing v; all ranks start the same sums in the same order, one at a time. */
 void tally_shm_start(tally_shm *m, tally_real *v, size_t n);

@@ -11,6 +11,7 @@
 
 #include "base/allocation.h"
 #include "base/status.h"
+#include "comm/collective/blocking.h"
 #include "comm/comm.h"
 #include "comm/job_ranks.h"
 #include "comm/monitor/trail.h"
@@ -33,9 +34,8 @@ static uint64_t signature_of(const memory *m, uint64_t number)
     return 0;
 }
 
-/* The first collective in which a rank differs from rank 0, and which one; 0: none that
- * both remember. */
-static uint64_t first_difference(const memory *all, int size, int *rank)
+/* The first collective in which a rank differs from rank 0; 0: none that both remember. */
+static uint64_t first_difference(const memory *all, int size)
 {
     uint64_t first = 0;
 
@@ -44,49 +44,44 @@ static uint64_t first_difference(const memory *all, int size, int *rank)
             mark m = all[r].marks[k];
             uint64_t other = m.number ? signature_of(&all[0], m.number) : 0;
 
-            if (!other || other == m.signature || (first && m.number >= first))
-                continue;
-            first = m.number;
-            *rank = r;
+            if (other && other != m.signature && (!first || m.number < first))
+                first = m.number;
         }
     return first;
 }
 
-static void describe_act(const tally_comm *c, const tally_act *acts, size_t count,
-                         uint64_t number, char text[TALLY_ACT_TEXT])
+tally_status tally_mismatch_report(tally_comm *c, const char *subject,
+                                   uint64_t signature, const char *text)
 {
-    for (size_t k = 0; k < count; k++)
-        if (acts[k].number == number) tally_watch_describe(c, &acts[k], text);
-}
+    struct call {
+        uint64_t signature;
+        char text[248];
+    } mine = {signature};
+    TALLY_SCOPED struct call *all = NULL;
+    char sentence[1024];
+    int rank = 1;
 
-static void tell_difference(const tally_comm *c, const memory *all, uint64_t number,
-                            int rank, char (*texts)[TALLY_ACT_TEXT], char *sentence,
-                            size_t most)
-{
-    if (!number) {
-        snprintf(sentence, most,
-                 "ranks called different collectives, more than %d "
-                 "collectives ago",
-                 TALLY_TRAIL_MOST);
-        return;
-    }
-    snprintf(sentence, most,
-             "collective %llu is not the same on all ranks: rank %d called \"%s\" "
-             "(%016llx), rank 0 called \"%s\" (%016llx)",
-             (unsigned long long)number, tally_job_rank(c, rank), texts[rank],
-             (unsigned long long)signature_of(&all[rank], number), texts[0],
-             (unsigned long long)signature_of(&all[0], number));
+    snprintf(mine.text, sizeof mine.text, "%s", text);
+    TALLY_TRY(tally_gather_new(c, &mine, sizeof mine, &all));
+    while (rank < c->size - 1 &&
+           (!all[rank].signature || all[rank].signature == all[0].signature))
+        rank++;
+    snprintf(
+        sentence, sizeof sentence,
+        "%s is not the same on all ranks: rank %d called \"%s\", rank %d called \"%s\"; "
+        "all ranks must make the same calls in the same order",
+        subject, tally_job_rank(c, rank), all[rank].text, tally_job_rank(c, 0),
+        all[0].text);
+    return tally_error_adopt(TALLY_FAIL(MISMATCH, "%s", sentence), sentence);
 }
 
 tally_status tally_mismatch_name(tally_comm *c)
 {
-    const size_t size = (size_t)c->size;
     TALLY_SCOPED_ARENA arena = {0};
     tally_act *acts = tally_arena_allocate(&arena, TALLY_TRAIL_MOST, sizeof *acts);
-    memory mine = {0}, *all = tally_arena_allocate(&arena, size, sizeof *all);
-    char(*texts)[TALLY_ACT_TEXT] = tally_arena_allocate(&arena, size, sizeof *texts);
-    char text[TALLY_ACT_TEXT] = "", sentence[1024];
-    int rank = 0;
+    memory mine = {0},
+           *all = tally_arena_allocate(&arena, (size_t)c->size, sizeof *all);
+    char text[TALLY_ACT_TEXT] = "", subject[40];
 
     TALLY_TRY(tally_agree(
         c, tally_arena_check(&arena, "the collectives of %d ranks", c->size)));
@@ -94,9 +89,16 @@ tally_status tally_mismatch_name(tally_comm *c)
     for (size_t k = 0; k < count; k++)
         mine.marks[k] = (mark){acts[k].number, acts[k].signature};
     TALLY_TRY(comm_gather_all(c, &mine, sizeof mine, all));
-    uint64_t number = first_difference(all, c->size, &rank);
-    describe_act(c, acts, count, number, text);
-    TALLY_TRY(comm_gather_all(c, text, sizeof text, texts));
-    tell_difference(c, all, number, rank, texts, sentence, sizeof sentence);
-    return tally_error_adopt(TALLY_FAIL(MISMATCH, "%s", sentence), sentence);
+    const uint64_t number = first_difference(all, c->size);
+
+    if (!number) {
+        snprintf(text, sizeof text,
+                 "ranks called different collectives, more than %d collectives ago",
+                 TALLY_TRAIL_MOST);
+        return tally_error_adopt(TALLY_FAIL(MISMATCH, "%s", text), text);
+    }
+    for (size_t k = 0; k < count; k++)
+        if (acts[k].number == number) tally_watch_describe(c, &acts[k], text);
+    snprintf(subject, sizeof subject, "collective %llu", (unsigned long long)number);
+    return tally_mismatch_report(c, subject, signature_of(&mine, number), text);
 }

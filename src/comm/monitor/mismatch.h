@@ -10,4 +10,8 @@
  */
 tally_status tally_mismatch_name(tally_comm *c);
 
+/* The same for one call, given each rank's signature (0: unknown) and description of it. */
+tally_status tally_mismatch_report(tally_comm *c, const char *subject,
+                                   uint64_t signature, const char *text);
+
 #endif

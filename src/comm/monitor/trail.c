@@ -52,6 +52,8 @@ static uint64_t sign(const tally_act *act)
         uint64_t tag, amount, step;
     } common = {.tag = (uint64_t)act->tag, .amount = act->amount, .step = act->step};
 
+    /* These compare themselves, and a program may go on after a difference. */
+    if (act->tag == TALLY_TAG(CALL_CHANNEL, 2 * SIGNATURE_NUMBER)) return 1;
     strncpy(common.what, act->what, sizeof common.what - 1);
     return XXH3_64bits(&common, sizeof common);
 }

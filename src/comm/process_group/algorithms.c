@@ -161,7 +161,7 @@ static bool next_in_window(tally_pg_work *w, int round)
         send_to(w, (g->rank + k) % g->size, (tally_pg_buffer){0});
     }
     if (round != 1) return round == 0;
-    tally_shm_start_reduction(g->shm, &w->call, v.data, v.bytes);
+    tally_shm_start_reduction(g->shm, &w->call, v.data, v.bytes, 0);
     tally_count_modelled(g->world->comm, GROUP_HEADER_TAG,
                          tally_divide_up(v.bytes, sizeof(tally_real)));
     w->transfers.awaited = (g->rank + 1) % g->size;

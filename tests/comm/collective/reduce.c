@@ -6,6 +6,7 @@
 
 #include "base/allocation.h"
 #include "base/status.h"
+#include "comm/checked_calls.h"
 #include "support/expect.h"
 
 #include <math.h>
@@ -98,4 +99,54 @@ Test(reduce, an_unknown_type_is_refused)
 
     expect_fail(tally_launch("sim:ranks=2", reduce_unknown_type, &value), OPTION,
                 "is unknown");
+}
+
+static tally_status call_differently(tally_comm *c, void *context)
+{
+    (void)context;
+    return check_different_calls(c, c->size > 5 ? 7 : 1);
+}
+
+Test(reduce, different_calls_fail_on_all_ranks_and_name_both_sides)
+{
+    expect_ok(tally_launch("sim:ranks=2", call_differently, NULL));
+    expect_ok(
+        tally_launch("sim:ranks=5,node=2,rendezvous=true", call_differently, NULL));
+    expect_ok(tally_launch("sim:ranks=34,node=8", call_differently, NULL));
+}
+
+/* 256 + 1 rounds to 256 in bfloat16. */
+static tally_status add_bfloat16(tally_comm *c, void *context)
+{
+    const tally_pg_call sum = {TALLY_PG_ALL_REDUCE, TALLY_PG_BFLOAT16,
+                               .output_count = 1};
+    uint16_t value = c->rank ? 0x3f80 : 0x4380;
+
+    (void)context;
+    TALLY_TRY(tally_pg_run(c, &sum, &value, sizeof value, NULL));
+    cr_assert(eq(u16, value, 0x4381));
+    return TALLY_OK;
+}
+
+Test(reduce, short_floats_are_rounded_once)
+{
+    expect_ok(tally_launch("sim:ranks=3", add_bfloat16, NULL));
+}
+
+static tally_status count_messages(tally_comm *c, void *context)
+{
+    float value = 1;
+
+    (void)context;
+    TALLY_TRY(tally_all_reduce(c, &value, 1, TALLY_FLOAT32, TALLY_ADD));
+    TALLY_TRY(tally_broadcast(c, 0, &value, sizeof value));
+    TALLY_TRY(tally_barrier(c));
+    cr_assert(eq(u64, c->traffic[TALLY_USER].messages_sent, 3));
+    cr_assert(eq(u64, c->traffic[TALLY_CONTROL].messages_sent, 0));
+    return TALLY_OK;
+}
+
+Test(reduce, a_short_call_and_its_signature_are_one_message)
+{
+    expect_ok(tally_launch("sim:ranks=2", count_messages, NULL));
 }

@@ -190,7 +190,11 @@ static void check(const fixture *f, tally_pg_call call, size_t bytes, bool count
     tally_comm *c = f->members;
     TALLY_SCOPED char *inputs = tally_allocate((size_t)c->size + 1, bytes);
     char *v = inputs + (size_t)c->size * bytes;
-    const uint64_t before = sent_away(f->sender);
+    const uint64_t start = sent_away(f->sender);
+
+    /* A blocking call first sends the signatures, which are all that a barrier sends. */
+    if (!f->group) expect_ok(tally_barrier(c));
+    const uint64_t before = sent_away(f->sender), signatures = before - start;
 
     for (int r = 0; r < c->size; r++)
         fill(&call, inputs + (size_t)r * bytes, bytes, r);
@@ -198,7 +202,8 @@ static void check(const fixture *f, tally_pg_call call, size_t bytes, bool count
     expect_ok(f->group ? call_group(f->group, call, v, bytes)
                        : call_blocking(c, call, v, bytes));
     expect_values(c, call, inputs, v, bytes);
-    if (counts) expect_bytes(f, call, bytes, sent_away(f->sender) - before);
+    if (counts)
+        expect_bytes(f, call, bytes, sent_away(f->sender) - before - signatures);
 }
 
 /* ---- the cases ---- */
