@@ -14,6 +14,10 @@ for order in adopted mpi4py-first tally-first; do
     { program 2 finalize $order "$work/$order" && [ "$(cat "$work/out")" = ended ]; } ||
         fail "MPI.Finalize, $order: $(tail -n 20 "$work/out")"
 done
+for how in exit raise split earlier; do
+    ! program 2 adopted_exit $how && grep -qE "rank 1 has (exited|failed)" "$work/out" ||
+        fail "the end of one rank, $how: $(tail -n 20 "$work/out")"
+done
 if is_full; then
     program 2 arrays || fail "arrays: $(tail -n 20 "$work/out")"
     program 2 models || fail "models: $(tail -n 20 "$work/out")"

@@ -18,7 +18,7 @@ def test_torch_distributed_calls():
         assert all((part == rank + 1).all() for rank, part in enumerate(parts))
         assert tally.broadcast(mine, SIZE - 1, async_op=True).wait() and (mine == SIZE).all()
     assert tally.all_reduce(torch.tensor(RANK == 1), tally.ReduceOp.MAX)
-    for length in 0, 2**21 + 5:  # widened in pieces
+    for length in 0, 2**21 + 5:
         pattern = (torch.arange(length) % 7).bfloat16()
         assert torch.equal(tally.all_reduce(pattern * (RANK + 1)), pattern * TOTAL)
     own = torch.tensor(RANK)
@@ -26,8 +26,14 @@ def test_torch_distributed_calls():
     objects = [RANK]
     tally.broadcast_object_list(objects, src=1)
     assert objects == [1]
-    with raises("different arguments on different ranks"):
+    assert tally.all_reduce(torch.tensor(60000., dtype=torch.float16), tally.ReduceOp.AVG) == 60000
+    assert tally.all_reduce(torch.tensor([RANK + 1.]), tally.ReduceOp.AVG) == TOTAL / SIZE
+    with raises("all_reduce (sum) of torch.float32 with shape (2,)"):
         tally.all_reduce(torch.ones(1 + RANK))
+    with raises("broadcast from rank 0 of torch.bfloat16"):
+        tally.broadcast(torch.ones(2, dtype=torch.bfloat16 if RANK else torch.float16))
+    with raises("all_gather()"):
+        tally.barrier() if RANK else tally.all_gather([torch.ones(1)] * SIZE, torch.ones(1))
     with raises("unsupported reduction"):
         tally.all_reduce(torch.ones(1), op=torch.distributed.ReduceOp.BXOR)
 

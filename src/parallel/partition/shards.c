@@ -9,6 +9,7 @@
 #include "base/allocation.h"
 #include "base/file.h"
 #include "base/text.h"
+#include "comm/comm.h"
 #include "data/sequences.h"
 #include "data/source.h"
 #include "data/sparse_rows.h"
@@ -22,7 +23,6 @@
 
 static const tally_about *const members[] = {
 #define SHARDS(name) &tally_shards_##name.about,
-#include "comm/comm.h"
 #include "parallel/partition/list.def"
 #undef SHARDS
     NULL};

@@ -22,8 +22,6 @@ from __future__ import annotations
 
 from typing import Any
 
-import numpy as np
-
 from tally._comm import Comm, default, use
 from tally._exchange import Exchange
 from tally._inference import Model, load
@@ -53,13 +51,13 @@ def barrier() -> None:
     default().barrier()
 
 
-def all_reduce(array: np.ndarray, operator: str = "sum") -> np.ndarray:
-    """Reduces `array` over all ranks in place, by sum, mean, product, min or max, and returns it."""
+def all_reduce(array: Any, operator: str = "sum") -> Any:
+    """Reduces `array` over all ranks in place, by sum, mean, product, min or max, and returns it.  Takes scalars too."""
     return default().all_reduce(array, operator)
 
 
-def broadcast(array: np.ndarray, root: int = 0) -> np.ndarray:
-    """Overwrites `array` with that of rank `root`, and returns it."""
+def broadcast(array: Any, root: int = 0) -> Any:
+    """Overwrites `array` with that of rank `root`, and returns it.  Takes scalars too."""
     return default().broadcast(array, root)
 
 

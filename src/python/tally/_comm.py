@@ -11,8 +11,10 @@ import functools
 import io
 import os
 import pickle
+import struct
 import sys
 import types
+from collections.abc import Callable, Collection
 from typing import Any
 
 import numpy as np
@@ -21,17 +23,26 @@ from tally import _torchrun
 from tally._library import LIBRARY, STALLED, TallyError
 from tally._world import World
 
-_KINDS = {"float32": 0, "float64": 1, "int32": 2, "int64": 3}
-_OPERATORS = {"sum": 0, "mean": 0, "product": 1, "min": 2, "max": 3}
+_BARRIER, _BROADCAST, _ALL_REDUCE = range(3)  # the enumerations of tally/process_group.h
+DTYPES = {name: code for code, name in enumerate(
+    "float32 float64 float16 bfloat16 int8 int16 int32 int64 uint8 uint16 uint32 uint64 bool".split(), start=1)}
+_OPERATORS = {"sum": 0, "mean": 1, "product": 2, "min": 3, "max": 4}
+_NUMPY_TYPES = ("float32", "float64", "int32", "int64")
+_name_of = functools.cache(str)  # NumPy takes microseconds to build the name of a dtype
 
 
-@functools.cache  # NumPy takes microseconds to build the name
-def _kind_of(dtype: np.dtype) -> int | None:
-    return _KINDS.get(dtype.name)
-
-
-def _writable(array: np.ndarray) -> np.ndarray:
-    return array if np.asarray(array).flags.writeable else np.array(array)
+def _in_place(value: Any, collective: Callable[[np.ndarray, str], None]) -> Any:
+    """Calls `collective` with contiguous values in native byte order, and the name of their type."""
+    array = np.asanyarray(value)
+    if not array.flags.writeable:
+        array = array.copy()
+    values = np.asarray(array, None if array.dtype.isnative else array.dtype.newbyteorder("="), "C")
+    collective(values, _name_of(values.dtype))
+    if values is not array:
+        array[...] = values
+    if array is value or not np.isscalar(value):
+        return array
+    return array[()] if isinstance(value, np.generic) else array.item()
 
 
 class Comm:
@@ -65,11 +76,13 @@ class Comm:
         self.exchanges: list[Any] = []  # the open ones
         self._stall_timeout = stall_timeout
         self._world: World | None = None
-        self._checks_exits = isinstance(ranks, str) and self.size > 1
+        self._checks_exits = False
         _open.append(self)
         if self.size > 1:
             _watch_mpi4py()
-        if self._checks_exits:
+        if ranks is not handle:
+            self._check_exits()
+        if isinstance(ranks, str) and self.size > 1:
             _torchrun.set_variables(self)
         elif isinstance(ranks, str) and ranks == "auto":
             try:
@@ -88,15 +101,32 @@ class Comm:
             self._world = World(self.handle, self.size, self._stall_timeout, stalled)
         return self._world
 
-    def expect_all_ranks(self) -> None:
-        """Precedes a blocking collective, which would wait forever for a rank that has exited.
-        While an exchange is open, its watchdog finds such a rank instead.
+    def _check_exits(self) -> None:
+        if self.size > 1 and not self._checks_exits:
+            self.world.barrier()  # opens the world while no rank can have exited
+            self._checks_exits = True
 
-        :meta private:
-        """
+    def _run(self, description: str, kind: int = _BARRIER, values: np.ndarray | None = None,
+             dtype: int = 0, operator: int = 0, root: int = 0) -> None:
+        """A blocking collective, whose description must be the same on all ranks.  It would wait forever for a rank
+        that has exited, so the world looks for one first, unless the watchdog of an open exchange does."""
+        if self.handle is None:
+            raise TallyError(f"{description} was called after its communicator was closed")
         self.calls += 1
         if self._checks_exits and not any(map(_has_watchdog, self.exchanges)):
             self.world.barrier()
+        memory = (None, 0) if values is None else (values.ctypes.data, values.nbytes)
+        LIBRARY.tally_pg_run(self.handle, struct.pack("7i", kind, dtype, operator, root, 0, 0, kind != _BARRIER),
+                             *memory, description.encode())
+
+    def expect_all_ranks(self, operation: str = "the creation of an exchange", error: str | None = None) -> None:
+        """Raises TallyError unless all ranks are in this operation.  Then raises this rank's `error`, if any.
+
+        :meta private:
+        """
+        self._run(f"{operation} ({error})" if error else operation)
+        if error:
+            raise TallyError(error)
 
     @property
     def share(self) -> float:
@@ -111,68 +141,64 @@ class Comm:
 
     def split(self, color: int) -> Comm:
         """Returns a communicator of the ranks that pass the same color (0 or more).  Collective."""
-        if color < 0:
-            raise TallyError(f"color must not be negative, but is {color}")
+        self.expect_all_ranks("split", "color must not be negative" if color < 0 else None)
         handle = ctypes.c_void_p()
-        self.expect_all_ranks()
         LIBRARY.tally_comm_split(self.handle, color, self.rank, ctypes.byref(handle))
         return Comm(handle)
 
     def barrier(self) -> None:
         """Blocks until all ranks have called it."""
-        self.expect_all_ranks()
-        LIBRARY.tally_barrier(self.handle)
+        self._run("barrier")
 
-    def all_reduce(self, array: np.ndarray, operator: str = "sum") -> np.ndarray:
-        """Reduces `array` over all ranks in place, by sum, mean, product, min or max, and returns
-        it.  The result is bit-identical on all ranks.  A read-only array, as in JAX, is copied."""
-        array = _writable(array)
-        kind = _kind_of(array.dtype)
-        if kind is None:
-            raise TallyError(f"an array of {array.dtype.name} cannot be combined: only "
-                             f"{', '.join(_KINDS)} can")
-        if operator not in _OPERATORS:
-            raise TallyError(f"{operator!r} is no operator: {', '.join(_OPERATORS)} are")
-        if operator == "mean" and array.dtype.kind != "f":
-            raise TallyError("the mean of integers is none: convert them, or take their sum")
-        values = np.ascontiguousarray(array)
-        self.expect_all_ranks()
-        LIBRARY.tally_all_reduce(self.handle, values.ctypes.data, values.size, kind,
-                                 _OPERATORS[operator])
-        if operator == "mean":
-            values /= self.size
-        if values is not array:
-            array[...] = values.reshape(array.shape)
-        return array
+    def all_reduce(self, array: Any, operator: str = "sum") -> Any:
+        """Reduces `array` over all ranks in place, by sum, mean, product, min or max, and returns it.  The result
+        is bit-identical on all ranks.  For a scalar or a read-only array, as in JAX, it is a new one."""
+        if isinstance(array, (int, np.integer, np.bool_)) and operator == "mean":
+            array = float(array)
+        elif isinstance(array, (bool, np.bool_)):
+            array = int(array)
+        return _in_place(array, lambda values, dtype: self.reduce_memory(
+            values, dtype, operator, f"all_reduce ({operator}) of {dtype} with shape {values.shape}", _NUMPY_TYPES))
 
-    def broadcast(self, array: np.ndarray, root: int = 0) -> np.ndarray:
-        """Overwrites `array` with that of rank `root`, and returns it.  A read-only array is copied."""
-        array = _writable(array)
-        if array.dtype.hasobject:
-            raise TallyError("an array of objects has no bytes to send: see broadcast_object")
-        values = np.ascontiguousarray(array)
-        self.broadcast_memory(values.ctypes.data, values.nbytes, root)
-        if values is not array:
-            array[...] = values.reshape(array.shape)
-        return array
-
-    def broadcast_memory(self, address: int, size: int, root: int) -> None:
-        """Broadcasts `size` bytes at `address`.
+    def reduce_memory(self, values: np.ndarray, dtype: str, operator: str, description: str,
+                      types: Collection[str] = DTYPES) -> None:
+        """Reduces the memory of a contiguous array as values of `dtype`, which must be among `types`.
 
         :meta private:
         """
-        if not 0 <= root < self.size:
-            raise TallyError(f"there is no rank {root} among {self.size}")
-        self.expect_all_ranks()
-        LIBRARY.tally_broadcast(self.handle, root, address, size)
+        if dtype not in types:
+            self.expect_all_ranks(description, f"an array of {dtype} cannot be combined: only {', '.join(types)} can")
+        if operator not in _OPERATORS:
+            self.expect_all_ranks(description, f"{operator!r} is no operator: {', '.join(_OPERATORS)} are")
+        if operator == "mean" and "float" not in dtype:
+            self.expect_all_ranks(description, "the mean of integers is none: convert them, or take their sum")
+        divides = operator == "mean" and dtype in _NUMPY_TYPES  # plain sums have faster algorithms
+        self._run(description, _ALL_REDUCE, values, DTYPES[dtype], 0 if divides else _OPERATORS[operator])
+        if divides:
+            values.view(dtype)[...] /= self.size
+
+    def broadcast(self, array: Any, root: int = 0) -> Any:
+        """Overwrites `array` with that of rank `root`, and returns it.  A scalar or read-only array is copied."""
+        return _in_place(array, lambda values, dtype: self.broadcast_memory(values, root, f"{dtype} with shape {values.shape}"))
+
+    def broadcast_memory(self, values: np.ndarray, root: int, content: str) -> None:
+        """Broadcasts the memory of a contiguous array, which `content` describes.
+
+        :meta private:
+        """
+        description = f"broadcast from rank {root} of {content}"
+        if values.dtype.hasobject:
+            self.expect_all_ranks(description, "an array of objects has no bytes to send: see broadcast_object")
+        self._run(description, _BROADCAST, values, root=root)
 
     def broadcast_object(self, value: Any, root: int = 0) -> Any:
         """Returns the `value` of rank `root` on all ranks.  It is sent with pickle, so the ranks
         must trust each other."""
         told = pickle.dumps(value) if self.rank == root else b""
-        size = self.broadcast(np.array([len(told)], np.int64), root)
+        size = np.array([len(told)], np.int64)
+        self.broadcast_memory(size, root, "an object")
         content = np.frombuffer(told, np.uint8) if self.rank == root else np.empty(int(size[0]), np.uint8)
-        self.broadcast_memory(content.ctypes.data, content.nbytes, root)
+        self.broadcast_memory(content, root, "an object's bytes")
         return value if self.rank == root else pickle.loads(content.data)
 
     def agree(self, complaint: str | None) -> None:
@@ -192,7 +218,6 @@ class Comm:
 
     def _close_exchanges(self) -> None:
         if self._world is not None and self._world.handle is not None:
-            sys.stdout.flush()
             self._world.leave()  # ranks that wait in the world, or in an exchange, see us leave
             for exchange in list(filter(_has_watchdog, self.exchanges)):
                 exchange.close()
@@ -226,9 +251,10 @@ def is_open() -> bool:
 
 
 def use(ranks: Any) -> Comm:
-    """Makes a Comm, or what Comm() accepts, the default communicator, and returns it."""
+    """Makes a Comm, or what Comm() accepts, the default communicator, and returns it.  Collective."""
     global _default
     _default = ranks if isinstance(ranks, Comm) else Comm(ranks)
+    _default._check_exits()
     return _default
 
 
@@ -266,10 +292,19 @@ def _end_all_ranks(kind: type[BaseException], value: BaseException,
             LIBRARY.tally_abort(comm.handle, getattr(value, "status", 1))
 
 
+def _leave_all() -> list[Comm]:
+    """Leaves every world before any is closed, since the other ranks may wait in any of them.  Returns the
+    communicators to close, in order.  A forked child does not own the ranks."""
+    comms = _open[::-1] if os.getpid() == _pid else []
+    for comm in comms:
+        if comm._world is not None:
+            comm._world.leave()
+    return comms
+
+
 def _before_finalize(*_: object) -> None:
-    if os.getpid() == _pid:
-        for comm in reversed(_open):
-            comm._close_exchanges()
+    for comm in _leave_all():
+        comm._close_exchanges()
 
 
 def _watch_mpi4py() -> None:
@@ -283,9 +318,7 @@ def _watch_mpi4py() -> None:
 
 @atexit.register
 def _close_all() -> None:
-    if os.getpid() != _pid:  # a forked child does not own the ranks
-        return
-    for comm in reversed(list(_open)):
+    for comm in _leave_all():
         try:
             comm.close()
         except TallyError as error:

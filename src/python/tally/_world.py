@@ -92,6 +92,7 @@ class World:
     def leave(self) -> None:
         """Tells the other ranks that this one starts no more operations."""
         if self.handle is not None:
+            sys.stdout.flush()
             while self.before_leaving:
                 self.before_leaving.pop()()
             LIBRARY.tally_pg_world_leave(self.handle, _EXIT_SECONDS)

@@ -7,7 +7,6 @@ All operations use one message format.  Ranks that are in different operations, 
 from __future__ import annotations
 
 import hashlib
-import zlib
 from collections.abc import Sequence
 from typing import NamedTuple
 
@@ -42,16 +41,11 @@ def compare(comm: Comm, operation: str, value: bytes = b"", error: str | None = 
     Raises:
         TallyError: On all ranks, if they are in different operations or one passed an error.
     """
-    if comm.handle is None:
-        raise TallyError(f"{operation} was called after its communicator was closed")
-    kind = zlib.crc32(operation.encode())
     digest = int.from_bytes(hashlib.blake2b(value, digest_size=7).digest(), "little")
-    record = [kind, -kind, digest, -digest, comm.size - comm.rank if error else 0,
-              *flags, *[False] * (_MAX_FLAGS - len(flags))]
-    most = comm.all_reduce(np.array(record, np.int64), "max").tolist()
-    if most[0] != -most[1]:
-        raise TallyError(f"rank {comm.rank} is in {operation}, but another rank is in a different "
-                         "collective operation: all ranks must make the same calls in the same order")
-    if most[4]:
-        raise TallyError(comm.broadcast_object(error, comm.size - most[4]))
-    return Comparison(most[2] == -most[3], [bool(flag) for flag in most[5:5 + len(flags)]])
+    record = np.array([digest, -digest, comm.size - comm.rank if error else 0,
+                       *flags, *[False] * (_MAX_FLAGS - len(flags))], np.int64)
+    comm.reduce_memory(record, "int64", "max", operation)
+    highest, negated_lowest, has_error, *any_set = record.tolist()
+    if has_error:
+        raise TallyError(comm.broadcast_object(error, comm.size - has_error))
+    return Comparison(highest == -negated_lowest, [bool(flag) for flag in any_set[:len(flags)]])

@@ -5,6 +5,7 @@
 #include "tally/exchange.h"
 
 #include "base/declaration.h"
+#include "comm/comm.h"
 #include "train/common/cost.h"
 #include "train/common/learner/byzantine.h"
 
@@ -218,7 +219,6 @@ static cost_function *cost_function_of(const tally_about *about)
 {
 #define MIX(name)                                                                      \
     if (about == &tally_mix_##name.about) return mix_cost_##name;
-#include "comm/comm.h"
 #include "train/other/local/list.def"
 #undef MIX
     return NULL;

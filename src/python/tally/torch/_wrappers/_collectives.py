@@ -16,8 +16,6 @@ from tally._library import TallyError
 from tally.torch import _staging
 from tally.torch._consensus import compare
 
-_MAX_WIDENED_VALUES = 1 << 21
-
 
 class ReduceOp(str, enum.Enum):
     """The reduction of :func:`all_reduce`: ``SUM``, ``AVG``, ``PRODUCT``, ``MIN`` or ``MAX``."""
@@ -58,28 +56,12 @@ def _operator(op: Any) -> str:
     raise TallyError(f"unsupported reduction {op!r}: expected one of {', '.join(ReduceOp.__members__)}")
 
 
-def _check_alike(comm: Comm, operation: str, tensor: torch.Tensor, *arguments: Any) -> None:
-    description = (tensor.numel(), tensor.dtype, *arguments)
-    if not compare(comm, operation, repr(description).encode()).same:
-        raise TallyError(f"{operation} has different arguments on different ranks; on rank "
-                         f"{comm.rank}: {', '.join(map(str, description))}")
-
-
 def bytes_of(host: torch.Tensor) -> np.ndarray:
     """Returns the memory of a contiguous CPU tensor as an array of bytes."""
     if not host.numel():
         return np.empty(0, np.uint8)
     flat = host.as_strided((host.numel(),), (1,))
     return (torch.view_as_real(flat).view(-1) if flat.is_complex() else flat).view(torch.uint8).numpy()
-
-
-def _reduce_widened(comm: Comm, values: torch.Tensor, operator: str) -> None:
-    """Works in pieces, because the allocator would map a large copy anew in each call."""
-    workspace = np.empty(min(len(values), _MAX_WIDENED_VALUES), np.float32 if values.is_floating_point() else np.int64)
-    for piece in values.split(_MAX_WIDENED_VALUES):
-        wide = torch.from_numpy(workspace[:len(piece)]).copy_(piece)
-        comm.all_reduce(wide.numpy(), operator)
-        piece.copy_(wide)
 
 
 def all_reduce(tensor: torch.Tensor, operator: Any = ReduceOp.SUM, group: Comm | None = None,
@@ -96,22 +78,18 @@ def all_reduce(tensor: torch.Tensor, operator: Any = ReduceOp.SUM, group: Comm |
     comm, name = comm_of(group), _operator(operator if op is None else op)
     if tensor.is_complex() and name not in ("sum", "mean"):
         raise TallyError(f"complex tensors support sum and mean, not {name}")
-    _check_alike(comm, "all_reduce()", tensor, name)
     with _staging.on_host(tensor) as host:
-        values = (torch.view_as_real(host) if host.is_complex() else host).view(-1)
-        if values.dtype in (torch.float32, torch.float64, torch.int32, torch.int64):
-            comm.all_reduce(values.numpy(), name)
-        else:
-            _reduce_widened(comm, values, name)
+        values = torch.view_as_real(host) if host.is_complex() else host
+        comm.reduce_memory(bytes_of(values), str(values.dtype).removeprefix("torch."), name,
+                           f"all_reduce ({name}) of {tensor.dtype} with shape {tuple(tensor.shape)}")
     return Work() if async_op else tensor
 
 
 def broadcast(tensor: torch.Tensor, src: int = 0, group: Comm | None = None, async_op: bool = False) -> Any:
     """Overwrites ``tensor`` with that of rank ``src``, and returns it."""
     comm = comm_of(group)
-    _check_alike(comm, "broadcast()", tensor, src)
     with _staging.on_host(tensor, read=comm.rank == src) as host:
-        comm.broadcast(bytes_of(host), src)
+        comm.broadcast_memory(bytes_of(host), src, f"{tensor.dtype} with shape {tuple(tensor.shape)}")
     return Work() if async_op else tensor
 
 
