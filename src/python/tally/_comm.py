@@ -28,7 +28,9 @@ DTYPES = {name: code for code, name in enumerate(
     "float32 float64 float16 bfloat16 int8 int16 int32 int64 uint8 uint16 uint32 uint64 bool".split(), start=1)}
 _OPERATORS = {"sum": 0, "mean": 1, "product": 2, "min": 3, "max": 4}
 _NUMPY_TYPES = ("float32", "float64", "int32", "int64")
+_INTEGERS = (int, np.integer, np.bool_)
 _name_of = functools.cache(str)  # NumPy takes microseconds to build the name of a dtype
+_address_of = (ctypes.c_char * 0).from_buffer  # of writable numbers; faster than ndarray.ctypes
 
 
 def _in_place(value: Any, collective: Callable[[np.ndarray, str], None]) -> Any:
@@ -106,18 +108,17 @@ class Comm:
             self.world.barrier()  # opens the world while no rank can have exited
             self._checks_exits = True
 
-    def _run(self, description: str, kind: int = _BARRIER, values: np.ndarray | None = None,
+    def _run(self, description: str, kind: int = _BARRIER, address: Any = None, size: int = 0,
              dtype: int = 0, operator: int = 0, root: int = 0) -> None:
         """A blocking collective, whose description must be the same on all ranks.  It would wait forever for a rank
         that has exited, so the world looks for one first, unless the watchdog of an open exchange does."""
         if self.handle is None:
             raise TallyError(f"{description} was called after its communicator was closed")
         self.calls += 1
-        if self._checks_exits and not any(map(_has_watchdog, self.exchanges)):
+        if self._checks_exits and not (self.exchanges and any(map(_has_watchdog, self.exchanges))):
             self.world.barrier()
-        memory = (None, 0) if values is None else (values.ctypes.data, values.nbytes)
         LIBRARY.tally_pg_run(self.handle, struct.pack("7i", kind, dtype, operator, root, 0, 0, kind != _BARRIER),
-                             *memory, description.encode())
+                             address, size, description.encode())
 
     def expect_all_ranks(self, operation: str = "the creation of an exchange", error: str | None = None) -> None:
         """Raises TallyError unless all ranks are in this operation.  Then raises this rank's `error`, if any.
@@ -153,10 +154,8 @@ class Comm:
     def all_reduce(self, array: Any, operator: str = "sum") -> Any:
         """Reduces `array` over all ranks in place, by sum, mean, product, min or max, and returns it.  The result
         is bit-identical on all ranks.  For a scalar or a read-only array, as in JAX, it is a new one."""
-        if isinstance(array, (int, np.integer, np.bool_)) and operator == "mean":
-            array = float(array)
-        elif isinstance(array, (bool, np.bool_)):
-            array = int(array)
+        if isinstance(array, _INTEGERS):
+            array = float(array) if operator == "mean" else int(array) if isinstance(array, (bool, np.bool_)) else array
         return _in_place(array, lambda values, dtype: self.reduce_memory(
             values, dtype, operator, f"all_reduce ({operator}) of {dtype} with shape {values.shape}", _NUMPY_TYPES))
 
@@ -173,7 +172,7 @@ class Comm:
         if operator == "mean" and "float" not in dtype:
             self.expect_all_ranks(description, "the mean of integers is none: convert them, or take their sum")
         divides = operator == "mean" and dtype in _NUMPY_TYPES  # plain sums have faster algorithms
-        self._run(description, _ALL_REDUCE, values, DTYPES[dtype], 0 if divides else _OPERATORS[operator])
+        self._run(description, _ALL_REDUCE, _address_of(values), values.nbytes, DTYPES[dtype], 0 if divides else _OPERATORS[operator])
         if divides:
             values.view(dtype)[...] /= self.size
 
@@ -189,7 +188,7 @@ class Comm:
         description = f"broadcast from rank {root} of {content}"
         if values.dtype.hasobject:
             self.expect_all_ranks(description, "an array of objects has no bytes to send: see broadcast_object")
-        self._run(description, _BROADCAST, values, root=root)
+        self._run(description, _BROADCAST, values.ctypes.data, values.nbytes, root=root)
 
     def broadcast_object(self, value: Any, root: int = 0) -> Any:
         """Returns the `value` of rank `root` on all ranks.  It is sent with pickle, so the ranks
