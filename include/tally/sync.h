@@ -83,10 +83,55 @@ TALLY_API tally_status tally_sync_finish(tally_sync *s, tally_real **agreed);
  *           zeros and does not want the result
  * weights   one factor per tensor, such as this rank's share of the batch
  *
+ * Unlike with begin and finish, the error feedback keeps no spike, follows a lasting change of
+ * scale, and is left alone for a tensor that is zero on all ranks.  Where it would keep a value
+ * that is not finite, all results are NaN instead.
+ *
  * Returns TALLY_OPTION between begin and finish.  Collective. */
 TALLY_API tally_status tally_sync_reduce(tally_sync *s, double rate,
                                          tally_real *const *tensors,
                                          const double *weights);
+
+/* The parts of tally_sync_reduce, for a framework that overlaps the backward pass: any calls of
+ * send, then summarize, a sum of the summary over the ranks, and complete, which is collective.
+ *
+ * send      may start to send some tensors, and ignores an index that is out of range
+ * earlier   NULL, or for each tensor NULL or a part of it that all ranks have, and is not sent
+ * summary   1 + 2 layout->count values, of which an exact exchange has only the first.  Value
+ *           1 + 2 i is 0 if tensor i is unused, and not finite if it has overflowed.
+ * scale     multiplies the results, unless they are signs
+ *
+ * summarize takes all tensors, and borrows its arrays until complete has replaced them. */
+typedef enum tally_sync_result {
+    TALLY_SYNC_MEAN,
+    TALLY_SYNC_SIGNS,        /* numbers are scaled to the size of signs */
+    TALLY_SYNC_SCALED_SIGNS, /* signs are scaled to the gradients, and no spike shows */
+    TALLY_SYNC_REPEAT,       /* none: the step will be taken again */
+    TALLY_SYNC_OVERFLOW      /* NaN */
+} tally_sync_result;
+
+TALLY_API tally_status tally_sync_send(tally_sync *s, double rate, size_t count,
+                                       const size_t *indices,
+                                       tally_real *const *tensors,
+                                       const tally_real *const *earlier,
+                                       const double *weights);
+TALLY_API tally_status tally_sync_summarize(tally_sync *s, tally_real *const *tensors,
+                                            const tally_real *const *earlier,
+                                            const double *weights, double *summary);
+TALLY_API tally_status tally_sync_complete(tally_sync *s, double rate,
+                                           const double *summary,
+                                           tally_sync_result kind, double scale);
+
+/* After summarize: 1 if two thirds of the rows of tensor i have next to no gradient, as in an
+ * embedding table, which a vote learns badly; -1 if not; 0 if it has no gradient.  Local. */
+TALLY_API int tally_sync_is_table(const tally_sync *s, size_t i);
+
+/* Reports that the weights were updated, on all ranks or on none.  Each tally_sync_reduce between
+ * two updates then has its own error feedback, so a discarded result affects no other.  Local. */
+TALLY_API void tally_sync_optimizer_step(tally_sync *s);
+
+/* For each tensor the running mean that scales its signs; borrowed.  NULL without error feedback. */
+TALLY_API tally_real *tally_sync_magnitudes(tally_sync *s);
 
 /* The number of finished steps, including those of a restored state. */
 TALLY_API uint64_t tally_sync_steps(const tally_sync *s);
@@ -104,7 +149,8 @@ TALLY_API tally_status tally_sync_ledger(tally_sync *s, tally_ledger *ledger);
  * size, tensors, exchange and compressor, and otherwise returns TALLY_MISMATCH. Keys that
  * the program has not set take their stored values. Call both between steps. Local. In the
  * first step of a compressor or vote, all ranks take the step count and the method of the
- * latest state that any has restored. After that, restore on all ranks or on none. */
+ * latest state that any has restored. After that, restore on all ranks or on none.
+ * Restoring NULL clears the state, and is collective. */
 TALLY_API tally_status tally_sync_save(tally_sync *s, void **bytes, size_t *size);
 TALLY_API tally_status tally_sync_restore(tally_sync *s, const void *bytes,
                                           size_t size);

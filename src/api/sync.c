@@ -9,6 +9,7 @@
 #include "api/program_state.h"
 #include "base/declaration.h"
 #include "base/status.h"
+#include "comm/collective/butterfly/merge.h"
 #include "comm/comm.h"
 #include "comm/monitor/survey.h"
 #include "comm/monitor/watch.h"
@@ -20,6 +21,7 @@
 #include "parallel/plugin/state.h"
 #include "plan/plan.h"
 #include "plan/request/names.h"
+#include "plan/request/settings.h"
 #include "run/accounting.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/manifest.h"
@@ -31,6 +33,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <xxhash.h>
 
 tally_status tally_sync_new(tally_sync **s)
 {
@@ -138,7 +141,11 @@ static tally_status open_local(tally_sync *s)
     TALLY_TRY(program_plan(&s->settings, s->comm, layout));
     TALLY_TRY(tally_config_check(&s->settings, s->comm->size));
     const tally_config *o = s->options = s->settings.options;
+    const tally_selection *method = &((const settings *)s->settings.config)->selection;
 
+    s->is_exact = tally_selection_has(method, "exact_mean");
+    s->returns_signs = tally_selection_has(method, "signs_only") ||
+                       tally_selection_has(method, "sign_aggregate");
     TALLY_TRY(tally_exchange_is_whole(o->exchange, o->aggregate, &whole));
     whole |= tally_spec_provides(&tally_codec_family, o->codec, "per_tensor_messages");
     TALLY_TRY(tally_plan(layout, whole ? 0 : o->bucket * 1024, &s->buckets,
@@ -147,7 +154,8 @@ static tally_status open_local(tally_sync *s)
         (gradient_sync){.exchange = &s->exchange,
                         .buffer = tally_allocate(layout->length, sizeof(tally_real))};
     s->ready = calloc(layout->count, sizeof *s->ready);
-    if (s->gradient.buffer && s->ready) return TALLY_OK;
+    s->summary = tally_allocate(2 + 4 * layout->count, sizeof *s->summary);
+    if (s->gradient.buffer && s->ready && s->summary) return TALLY_OK;
     return TALLY_FAIL(MEMORY, "no memory for the gradient of %zu weights",
                       layout->length);
 }
@@ -160,8 +168,10 @@ static tally_status open_exchange(tally_sync *s)
     tally_exchange_close(&s->exchange);
     s->exchange = (tally_exchange){
         .codec = o->codec, .aggregate = o->aggregate, .in_place = true};
-    return tally_exchange_open(&s->exchange, o->exchange, s->comm, &s->layout,
-                               s->buckets, s->bucket_count, o->seed);
+    tally_state_close(&s->passes);
+    TALLY_TRY(tally_exchange_open(&s->exchange, o->exchange, s->comm, &s->layout,
+                                  s->buckets, s->bucket_count, o->seed));
+    return sync_passes_open(&s->passes, &s->exchange, 0);
 }
 
 static tally_status open_folder(tally_sync *s, const job_outline *job)
@@ -249,21 +259,52 @@ static tally_status agree_on_state(tally_sync *s)
 
     if (!s->exchange.ops->codes && s->exchange.ops->form != TALLY_BITS) return TALLY_OK;
     TALLY_TRY(tally_program_state_agree(&s->settings, s->comm, &s->step, &has_changed));
-    return has_changed ? open_exchange(s) : TALLY_OK;
+    if (has_changed) TALLY_TRY(open_exchange(s));
+    if (!s->passes.count) return TALLY_OK;
+    /* The ranks must also agree on the magnitudes, which differ if only some have restored them. */
+    const uint64_t hash =
+        XXH3_64bits(s->passes.at[PASS_MAGNITUDES], s->passes.bytes[PASS_MAGNITUDES]);
+    uint64_t range[] = {hash, ~hash};
+
+    TALLY_TRY(tally_merge_min_pair(s->comm, range));
+    if (range[0] == ~range[1]) return TALLY_OK;
+    tally_state_close(&s->passes);
+    return sync_passes_open(&s->passes, &s->exchange, 0);
+}
+
+tally_status sync_prepare_step(tally_sync *s)
+{
+    TALLY_TRY(sync_guard(s, TALLY_OK));
+    tally_watch_step(s->comm, s->step + 1);
+    if (s->has_agreed) return TALLY_OK;
+    s->has_agreed = true;
+    return sync_guard(s, agree_on_state(s));
 }
 
 tally_status tally_sync_begin(tally_sync *s, double rate, tally_real **g)
 {
-    TALLY_TRY(sync_guard(s, TALLY_OK));
-    tally_watch_step(s->comm, s->step + 1);
-    if (!s->taken && !s->in_step) TALLY_TRY(sync_guard(s, agree_on_state(s)));
+    TALLY_TRY(sync_prepare_step(s));
+    const uint64_t lag =
+        s->passes.count ? ((sync_pass *)s->passes.at[PASS_CURRENT])->lag : 0;
+
     s->began = tally_now(s->comm);
     if (s->last_ended <= 0) s->last_ended = s->began;
-    TALLY_TRY(gradient_sync_begin(&s->gradient, s->step, rate, g));
+    TALLY_TRY(gradient_sync_begin(&s->gradient, s->step - lag, rate, g));
     memset(s->ready, 0, s->layout.count * sizeof *s->ready);
     s->first_ready = s->layout.count;
     s->in_step = true;
     return TALLY_OK;
+}
+
+tally_status sync_mark_ready(tally_sync *s, size_t i)
+{
+    s->ready[i] = true;
+    while (s->first_ready > 0 && s->ready[s->first_ready - 1])
+        s->first_ready--;
+    if (s->first_ready > i) return TALLY_OK;
+    const size_t first = s->layout.tensors[s->first_ready].span.first;
+
+    return sync_guard(s, gradient_sync_ready(&s->gradient, first));
 }
 
 tally_status tally_sync_ready(tally_sync *s, size_t i)
@@ -283,13 +324,7 @@ tally_status tally_sync_ready(tally_sync *s, size_t i)
     if (s->ready[i])
         return TALLY_FAIL(OPTION, "%s was marked ready for the second time in one step",
                           layout->tensors[i].name);
-    s->ready[i] = true;
-    while (s->first_ready > 0 && s->ready[s->first_ready - 1])
-        s->first_ready--;
-    if (s->first_ready < layout->count)
-        TALLY_TRY(sync_guard(
-            s, gradient_sync_ready(&s->gradient,
-                                   layout->tensors[s->first_ready].span.first)));
+    TALLY_TRY(sync_mark_ready(s, i));
     TALLY_TRY(sync_guard(s, tally_poll(s->comm)));
     s->spent.exchange += tally_now(s->comm) - begin;
     return TALLY_OK;
@@ -402,6 +437,8 @@ void tally_sync_close(tally_sync *s)
     free(s->buckets);
     free(s->gradient.buffer);
     free(s->ready);
+    free(s->summary);
+    tally_state_close(&s->passes);
     free(s);
 }
 
@@ -420,8 +457,9 @@ static tally_status describe_state(tally_sync *s, tally_program_state *state)
         .run = &s->settings,
         .parts = {{"exchange", &s->exchange.state},
                   {"aggregate", &s->exchange.aggregator.state},
-                  {PLUGIN_PART, plugin_state_of(&s->exchange)}},
-        .part_count = 3,
+                  {PLUGIN_PART, plugin_state_of(&s->exchange)},
+                  {"passes", &s->passes}           },
+        .part_count = 4,
         .metadata = { "format", "tally exchange 1", "exchange", s->options->exchange,
                   "codec", s->options->codec, "layout", state->layout, "ranks",
                   state->ranks, "rank", state->rank}
@@ -438,6 +476,26 @@ tally_status tally_sync_save(tally_sync *s, void **bytes, size_t *size)
     return tally_program_state_save(&state, s->step, bytes, size);
 }
 
+/* The stored state may have parked any number of passes. */
+static tally_status restore_arrays(tally_sync *s, const tally_program_state *state,
+                                   const void *bytes, size_t size)
+{
+    TALLY_SCOPED_SAFETENSORS file = {0};
+
+    TALLY_TRY(tally_safetensors_parse(&file, state->what, bytes, size));
+    const tally_array *parked = tally_safetensors_find(&file, "passes.parked");
+    tally_state other = s->passes;
+    tally_status status = sync_passes_open(
+        &s->passes, &s->exchange, parked ? parked->bytes / sizeof(tally_real) : 0);
+
+    if (!status)
+        status = tally_program_state_restore(state, NULL, bytes, size, &s->step);
+    tally_state_close(status ? &s->passes : &other);
+    if (status) s->passes = other;
+    if (!status) sync_passes_note(&s->passes, SYNC_RESTORED);
+    return status;
+}
+
 tally_status tally_sync_restore(tally_sync *s, const void *bytes, size_t size)
 {
     tally_program_state state;
@@ -445,9 +503,14 @@ tally_status tally_sync_restore(tally_sync *s, const void *bytes, size_t size)
 
     TALLY_TRY(describe_state(s, &state));
     s->gradient.had_no_rate = false;
+    if (!bytes) {
+        s->step = 0;
+        s->has_agreed = false;
+        return open_exchange(s);
+    }
     TALLY_TRY(tally_program_state_adopt(&state, NULL, bytes, size, &has_changed));
     if (has_changed) TALLY_TRY(open_exchange(s));
     TALLY_TRY(describe_state(s, &state));
     exchange_note_restore(&s->exchange);
-    return tally_program_state_restore(&state, NULL, bytes, size, &s->step);
+    return restore_arrays(s, &state, bytes, size);
 }

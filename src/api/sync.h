@@ -6,8 +6,22 @@
 #include "tally/run.h"
 #include "tally/sync.h"
 
+#include "api/sync_passes.h"
 #include "parallel/buckets/gradient_sync.h"
 #include "run/health/stall.h"
+
+/* A gradient in the program's memory, and the arrays of all: see tally_sync_summarize. */
+typedef struct sync_input {
+    tally_real *values;
+    const tally_real *earlier;
+    double weight;
+} sync_input;
+
+typedef struct sync_inputs {
+    tally_real *const *values;
+    const tally_real *const *earlier;
+    const double *weights;
+} sync_inputs;
 
 struct tally_sync {
     /* What the program sets before open. */
@@ -17,7 +31,8 @@ struct tally_sync {
     tally_observer observer;
 
     /* Set by open; owned unless noted. */
-    bool opened, watched;
+    bool opened, watched, is_exact, returns_signs;
+    bool has_agreed;             /* on the step and the method of restored states */
     const tally_config *options; /* borrowed from the settings */
     tally_comm *given;           /* borrowed */
     tally_comm *split;           /* of a comm that has a watchdog already; else NULL */
@@ -26,6 +41,7 @@ struct tally_sync {
     size_t bucket_count;
     tally_exchange exchange;
     gradient_sync gradient; /* its buffer also receives the result */
+    tally_state passes;
     stall_monitor stall;
     struct tally_folder *folder;
     struct tally_metrics *metrics;
@@ -37,6 +53,8 @@ struct tally_sync {
     bool *ready;        /* of each tensor */
     size_t first_ready; /* tensors [first_ready, count) are all ready */
     double began, last_ended;
+    sync_inputs inputs;
+    double *summary; /* of this rank */
 
     uint64_t step;  /* finished steps, with those before a restored state */
     uint64_t taken; /* finished steps of this process */
@@ -54,6 +72,16 @@ tally_status sync_refuse_admm(const char *trainer, tally_status status,
 
 /* Returns the status of a part of a step.  After a failure only close is left. */
 tally_status sync_guard(tally_sync *s, tally_status status);
+
+/* Precedes the first collective of a step.  Collective. */
+tally_status sync_prepare_step(tally_sync *s);
+
+/* tally_sync_ready without its checks, and without a poll. */
+tally_status sync_mark_ready(tally_sync *s, size_t i);
+
+/* tally_sync_reduce without error feedback. */
+tally_status sync_reduce_in_place(tally_sync *s, double rate,
+                                  tally_real *const *tensors, const double *weights);
 
 /* Records a step whose last wait for the other ranks began at time `begin`. */
 tally_status sync_end_step(tally_sync *s, double begin);
