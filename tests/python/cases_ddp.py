@@ -95,7 +95,7 @@ def test_ddp_reduces_once_with_reentrant_checkpoints():
     for overlap in False, True:
         model = DDP(make(), overlap=overlap)
         expect_close(train(model, MINE), train(make(), ALL))
-        assert model._reducer.segments[0].exchange.steps == (8 if overlap else 4)
+        assert model._reducer.segments[0].exchanges[0].steps == 4
 
 
 def test_ddp_buffers_and_pytorch_arguments():

@@ -46,9 +46,9 @@ class Layout:
     def __init__(self, tree: Mapping[Any, Any]) -> None:
         self.shapes = {name: _shape(name, value) for name, value in _leaves(tree).items()}
         self.length = 0
-        self._slices = {}
+        self.slices = {}
         for name, shape in self.shapes.items():
-            self._slices[name] = slice(self.length, self.length + math.prod(shape))
+            self.slices[name] = slice(self.length, self.length + math.prod(shape))
             self.length += math.prod(shape)
 
     def match(self, tree: Mapping[Any, Any]) -> list[np.ndarray]:
@@ -65,13 +65,13 @@ class Layout:
 
     def flatten(self, tree: Mapping[Any, Any], vector: np.ndarray) -> None:
         """Copies the arrays to `vector`."""
-        for array, part in zip(self.match(tree), self._slices.values()):
+        for array, part in zip(self.match(tree), self.slices.values()):
             vector[part].reshape(array.shape)[...] = array
 
     def unflatten(self, vector: np.ndarray, like: Mapping[Any, Any], prefix: str = "") -> dict[Any, Any]:
         """Returns views of `vector`, with the keys of `like`."""
         return {key: self.unflatten(vector, value, f"{prefix}{key}.") if isinstance(value, Mapping)
-                else vector[self._slices[f"{prefix}{key}"]].reshape(self.shapes[f"{prefix}{key}"])
+                else vector[self.slices[f"{prefix}{key}"]].reshape(self.shapes[f"{prefix}{key}"])
                 for key, value in like.items()}
 
 

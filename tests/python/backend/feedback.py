@@ -261,21 +261,37 @@ def test_each_rank_resumes_exactly_and_another_state_clears():
         assert torch.equal(*results[:2]) and torch.equal(*results[2:]) and not torch.equal(*results[1:3]), (interface, options)
 
 
-def test_a_discarded_gradient_leaves_no_trace():
+def test_a_discarded_gradient_reaches_no_other():
     for interface, options in combinations(*IN_BACKWARD, optimizer_wrapper):
         results = []
-        for discards in False, True:
+        for weight in 1, -1000:
             net, optimizer = interface(model := classifier(), options)
             for step in range(5):
                 train(net, optimizer, [step])
-                for _ in range(discards * (1 + step % 2)):
-                    (1000 * loss_of(net, TOKENS[-step, RANK])).backward()
+                for _ in range(2):
+                    (weight * loss_of(net, TOKENS[-step, RANK])).backward()
                     getattr(optimizer, "synchronize", lambda: None)()
             results.append(weights(model))
         assert torch.equal(*results), (interface, options)
 
 
-def test_a_late_discarded_gradient_clears_the_residuals():
+def test_a_changing_loss_scale_changes_no_bit():
+    for interface, options in combinations(runner_with_groups, hook, module_wrapper, optimizer_wrapper):
+        results = []
+        for is_scaled in False, True:
+            net, optimizer = interface(model := classifier(), {"strategy": "vote"} if interface is not runner_with_groups
+                                       and options is METHODS["vote"] else options)
+            scaler = torch.amp.GradScaler("cpu", init_scale=16, growth_factor=4, growth_interval=1, enabled=is_scaled)
+            for step in range(4):
+                optimizer.zero_grad()
+                scaler.scale(loss_of(net, TOKENS[step, RANK])).backward()
+                scaler.step(optimizer)
+                scaler.update()
+            results.append(weights(model))
+        assert torch.equal(*results), (interface, options)
+
+
+def test_one_discarded_spike_leaves_no_residual():
     for options in METHODS["powersgd"], METHODS["top-k"]:
         net, optimizer = runner_with_groups(model := classifier(), options)
         train(net, optimizer, range(5))

@@ -25,10 +25,11 @@ from torch.distributed.fsdp import fully_shard
 from torch.distributed.optim import ZeroRedundancyOptimizer
 from torch.nn.parallel import DistributedDataParallel as DDP
 
-from tally import Exchange, TallyError
+from tally import TallyError
 from tally.torch._runner import _two_levels
 from tally.torch._runner._strategy import Strategy
 from tally.torch._runner._two_levels import TwoLevels
+from tally.torch._segment import Segment
 
 dist.init_process_group("gloo")
 RANK, STEPS = dist.get_rank(), 12
@@ -204,12 +205,12 @@ def test_gradients_are_sent_during_the_backward_pass():
     for flags in "--strategy allreduce", "--strategy vote", "--compression bf16", "--compression topk:k=0.25":
         for create in ddp, fsdp:
             use(flags)
-            model, sent, ready, awaits = create(), threading.Event(), Exchange.ready, False
+            model, sent, ready, awaits = create(), threading.Event(), Segment.send, False
             train(model, range(2))
             first = getattr(model, "module", model)[0]
             first.register_forward_hook(lambda *call: call[-1].register_hook(await_last_layer) and None)
             awaits = create is fsdp or RANK % 2 == 1  # this position exchanges the last layer
-            with mock.patch.object(Exchange, "ready", lambda *arguments: (ready(*arguments), sent.set())):
+            with mock.patch.object(Segment, "send", lambda *arguments: (ready(*arguments), sent.set())):
                 train(model, range(1))
             assert sent.is_set()
 

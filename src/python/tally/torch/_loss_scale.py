@@ -9,7 +9,7 @@ import torch
 
 from tally.torch._torch_internals import patch
 
-_scaler: Any = None  # between its scale() and its update()
+_scaler: Any = None  # between its scale() and its unscale_() or update()
 
 
 def _observe(is_scaling: bool, original: Any, scaler: Any, *args: Any, **kwargs: Any) -> Any:
@@ -22,7 +22,7 @@ def _observe(is_scaling: bool, original: Any, scaler: Any, *args: Any, **kwargs:
 @functools.cache
 def watch() -> None:
     """Observes every ``GradScaler`` from now on."""
-    for name in "scale", "update":
+    for name in "scale", "unscale_", "update":
         patch(getattr(torch.amp, "GradScaler", None) or torch.cuda.amp.GradScaler, name, functools.partial(_observe, name == "scale"))
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Mapping
 from typing import Any
 
@@ -20,6 +21,16 @@ def unrecorded(options: Mapping[str, Any]) -> dict[str, Any]:
     return {key: value for key, value in resolve_options(options).items() if key not in RECORDS}
 
 
+def numbered(options: Mapping[str, Any], number: int | str, prefix: str = "model-") -> dict[str, Any]:
+    """Gives each model but the first, or another further exchange, a run folder and a trace of its own."""
+    own = dict(options)
+    if number != 1 and "out" in own:
+        own["out"] = os.path.join(own["out"], f"{prefix}{number}")
+    if number != 1 and "trace" in own:
+        own["trace"] = f"-{number}".join(os.path.splitext(own["trace"]))
+    return own
+
+
 class Method:
     """A method for a program with its own optimizer, whose gradients or updates the library gets.
 
@@ -32,8 +43,8 @@ class Method:
         signs: The result is +1 or -1, whatever the magnitude of the gradients.
         scales_signs: A strategy keeps the meaning of the learning rate, so these get the gradients' magnitude.
         by_rank: Each rank counts once, even if its gradient is zero (vote, robust aggregation).
-        vote_size: The key ``feedback`` of a vote.  If it is not 0, the signs add up to the gradients over several steps.
-        given_vote_size: The same, unless it is a default.
+        has_vote_feedback: The signs of a vote add up to the gradients over several steps.
+        keeps_signs: Unless it is scaled, the result stays +1 or -1 even if gradients accumulate.
         needs_finite: A gradient that overflowed must not be sent: it would stay in the error feedback.
     """
 
@@ -52,9 +63,10 @@ class Method:
         self.signs = self.is_vote or self.has("sign_aggregate")
         self.scales_signs = self.signs and "strategy" in self.options
         self.by_rank = self.is_vote or self.has("encoded_messages") and not self.has("plain_mean")
-        self.vote_size = float(self.resolved.get("exchange.feedback", 0))
-        self.given_vote_size = self.vote_size if "exchange.feedback" in method["given"] else None
-        self.needs_finite = bool(self.given_vote_size) or self.scales_signs or not self.exact and not self.by_rank
+        self.has_vote_feedback = float(self.resolved.get("exchange.feedback", 0)) > 0
+        asks_for_feedback = self.has_vote_feedback and "exchange.feedback" in method["given"]
+        self.keeps_signs = self.signs and not asks_for_feedback
+        self.needs_finite = asks_for_feedback or self.scales_signs or not self.exact and not self.by_rank
 
     def derive(self, steps: int) -> dict[str, str]:
         """Returns the keys that ``tally train`` changes for a run of so many steps; 0: unknown."""

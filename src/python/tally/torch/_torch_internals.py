@@ -29,6 +29,7 @@ _PRIVATE = {
     "current_autograd_node": "torch:_C._current_autograd_node",
     "current_function_mode": "torch.overrides:_get_current_function_mode",
     "disable_compiler": "torch:_disable_dynamo",  # unlike torch.compiler.disable, it defers a slow import
+    "foreach_norm": "torch:_foreach_norm",
     "is_alias_of": "torch:_C._is_alias_of",
     "new_process_group": f"{_C10D}:_new_process_group_helper",
     "profiler_enabled": "torch.autograd:_profiler_enabled",

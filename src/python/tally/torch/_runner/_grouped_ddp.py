@@ -16,6 +16,7 @@ from tally._comm import default
 from tally._library import TallyError
 from tally.torch import _staging
 from tally.torch._flat import find_different
+from tally.torch._method import REAL_DTYPE
 from tally.torch._runner import _invariants, _replicas
 from tally.torch._runner._grouped_models import GroupedModels
 from tally.torch._runner._merge_reports import warn
@@ -36,7 +37,7 @@ class GroupedDDP:
 
     def __init__(self, models: GroupedModels) -> None:
         self._models, self._groups = models, models.groups
-        self._buckets: dict[PlainReduction, list[tuple[torch.Tensor, dict[_replicas.Replica, torch.Tensor], Any, Any]]] = {}
+        self._buckets: dict[PlainReduction, list[tuple[torch.Tensor, list[_replicas.Replica], Any, Any, Any]]] = {}
         self._plain: weakref.WeakKeyDictionary[Any, PlainReduction] = weakref.WeakKeyDictionary()  # of those with our hook
         self._optional: weakref.WeakKeyDictionary[Any, list[_replicas.Replica]] = weakref.WeakKeyDictionary()  # may be unused
         patch(DistributedDataParallel, "__init__", self._create)
@@ -158,23 +159,22 @@ class GroupedDDP:
             dist.all_reduce(buffer.div_(dist.get_world_size()))
             future.set_result(buffer)
         else:
-            if self._models.exchange is not None:
-                self._models.exchange.prepare(replica for replica in replicas if replica.owner == self._groups.position)
             work: Any = dist.all_reduce(buffer.div_(self._groups.size), group=self._groups.inside, async_op=True)
-            shapes = [replica.values.shape for replica in replicas]
-            parts = _replicas.local_values(buffer).view(-1).split([shape.numel() for shape in shapes])
-            gradients = {replica: part.view(shape) for replica, part, shape in zip(replicas, parts, shapes)}
-            mine = {r: gradient for r, gradient in gradients.items() if r.owner == self._groups.position and gradient.numel()}
-            if mine and self._models.exchange is not None:
-                self._models.exchange.start(mine, work.wait)
-            self._buckets.setdefault(plain, []).append((buffer, gradients, work, future))
+            values = _replicas.local_values(buffer).view(-1)
+            parts = values.split([replica.values.numel() for replica in replicas]) if self._groups.size > 1 else ()
+            gradients: dict[Any, torch.Tensor] = {tuple(replicas): values}
+            if parts and not (values.is_cpu and values.dtype == REAL_DTYPE):  # a rank copies only those that it exchanges
+                gradients = {(r,): part for r, part in zip(replicas, parts) if r.owner == self._groups.position}
+            if gradients and self._models.exchange is not None:
+                self._models.exchange.start(gradients, work.wait)
+            self._buckets.setdefault(plain, []).append((buffer, replicas, parts, work, future))
         if bucket.is_last():
             buckets = self._buckets.pop(plain, [])
             for *_, work, _ in buckets:
                 work.wait()
-            self._models.finish_exchange([replica for _, gradients, *_ in buckets for replica in gradients])
-            for buffer, gradients, _, waiting in buckets:
+            self._models.finish_exchange([replica for _, replicas, *_ in buckets for replica in replicas])
+            for buffer, replicas, parts, _, waiting in buckets:
                 if self._models.exchange is not None:
-                    self._groups.share(list(gradients.values()), [replica.owner for replica in gradients])
+                    self._groups.share(parts, [replica.owner for replica in replicas])
                 waiting.set_result(buffer)
         return future

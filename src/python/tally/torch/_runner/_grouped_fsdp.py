@@ -82,8 +82,6 @@ class GroupedFSDP:
         if new:
             self._groups.copy_from_first_group([replica.values for replica in new], [None] * len(new))
         replicas = _replicas.find(parameter for _, parameter in named)
-        if self._models.exchange is not None and is_in_backward():
-            self._models.exchange.prepare(replicas)
         for replica in replicas if torch.is_grad_enabled() or is_in_backward() else ():
             replica.is_gathered = not is_in_backward()
         self._models.before_forward(torch.is_grad_enabled())
@@ -99,7 +97,7 @@ class GroupedFSDP:
         self._added.append(replica)
         if gradient.numel():
             stream = _staging.current_stream(gradient.device)
-            self._models.exchange.start({replica: gradient}, (lambda: None) if stream is None else stream.record_event().wait)
+            self._models.exchange.start({(replica,): gradient}, (lambda: None) if stream is None else stream.record_event().wait)
 
     def _finish(self, original: Any, *args: Any) -> None:
         original(*args)

@@ -21,7 +21,7 @@ from tally._comm import default
 from tally.torch._backend._process_group import start_maximum
 from tally.torch._consensus import compare
 from tally.torch._flat import average_buffers
-from tally.torch._routes import numbered
+from tally.torch._method import numbered
 from tally.torch._runner import _invariants, _replicas
 from tally.torch._runner._groups import Groups
 from tally.torch._runner._merge_reports import MergeReports, say, warn

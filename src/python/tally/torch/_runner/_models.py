@@ -24,7 +24,7 @@ from torch.nn.parallel import DistributedDataParallel
 from tally._comm import default
 from tally._library import TallyError
 from tally.torch._hook import Hook
-from tally.torch._routes import numbered
+from tally.torch._method import numbered
 from tally.torch._runner._merge_reports import warn
 from tally.torch._torch_internals import attribute, patch, patch_private, private
 

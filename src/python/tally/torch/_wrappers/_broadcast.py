@@ -94,13 +94,13 @@ def broadcast_optimizer_state(optimizer: torch.optim.Optimizer, root_rank: int =
     comm = comm_of(comm)
     compare(comm, "broadcast_optimizer_state()")
     saved, reducer = io.BytesIO(), getattr(optimizer, "_reducer", None)
-    feedbacks = [segment.feedback for segment in reducer.segments] if reducer and not reducer.closed else []
-    loads = [feedback.loaded for feedback in feedbacks]
+    segments = reducer.segments if reducer and not reducer.closed else []
+    loads = [segment.loaded for segment in segments]
     if comm.rank == root_rank:
         torch.save((getattr(optimizer, "_shared_state_dict", optimizer.state_dict)(), loads), saved)
     content = comm.broadcast_object(saved.getvalue(), root_rank)
     if comm.rank != root_rank:
         state, of_root = torch.load(io.BytesIO(content), map_location="cpu", weights_only=False)
         optimizer.load_state_dict(state)
-        for feedback, own, other in zip(feedbacks, loads, of_root):
-            feedback.loaded = own or other  # the root's state does not fit, but selects the method that saved it
+        for segment, own, other in zip(segments, loads, of_root):
+            segment.loaded = own or other  # the root's state does not fit, but selects the method that saved it

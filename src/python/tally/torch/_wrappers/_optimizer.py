@@ -184,7 +184,7 @@ class _Distributed(Wrapper):
         if self.closed:
             raise TallyError("metric() was called after close() or destroy_process_group()")
         if self._reducer.segments:
-            self._reducer.segments[0].exchange.metric(name, float(value))
+            self._reducer.segments[0].exchanges[0].metric(name, float(value))
 
     def close(self) -> None:
         """Completes the run folder and removes the hooks, as the program's end does.  Collective."""

@@ -17,9 +17,9 @@ import torch
 from tally._comm import Comm, default, is_open
 from tally._library import TallyError
 from tally.torch._consensus import compare
-from tally.torch._feedback import Gradients
-from tally.torch._method import Method, unrecorded
-from tally.torch._segment import Segment, gradient_of, has_overflowed, mean_magnitude, memory_order, real_shape
+from tally.torch._method import REAL_DTYPE, Method, unrecorded
+from tally.torch._segment import Segment, gradient_of, memory_order, real_shape
+from tally.torch._staging import is_host_memory
 from tally.torch._wrappers._tracker import Listener, Tracker
 
 Named = Iterable[tuple[str, torch.Tensor]]
@@ -116,7 +116,7 @@ class Reducer:
         """Closes the exchanges and removes the hooks.  Collective."""
         self._closed, self.overlap, self.names, self._members, self.sent = True, False, {}, [], {}
         for segment in reversed(self.segments):
-            segment.feedback.routes.close()
+            segment.close()
 
     # ---- which gradients exist ----
 
@@ -174,13 +174,6 @@ class Reducer:
                         "clipping or scaling gradients")
         return None
 
-    def _overflowed(self) -> bool:
-        """Returns whether a gradient is not finite, where that would stay in the error feedback."""
-        if not self.method.needs_finite:
-            return False
-        grads = [tracker.parameter.grad for tracker in self.names if tracker.share]
-        return any(has_overflowed(grad) for grad in grads if grad is not None)
-
     # ---- sending during the backward pass ----
 
     @staticmethod
@@ -188,16 +181,14 @@ class Reducer:
         grad = tracker.parameter.grad
         return None if grad is None or grad.layout != torch.strided else gradient_of(tracker.parameter).values
 
-    def _overlaps(self) -> bool:
-        return self.overlap and self.segments[0].feedback.may_send
-
     def send(self, tracker: Tracker) -> None:
-        """Starts to send a copy of a gradient of the first segment.  The result is discarded if the gradient changes."""
-        if self._overlaps() and tracker in self._members[0] and tracker not in self.sent:
-            values = self._values(tracker)
-            self.sent[tracker] = tracker.passes, values.clone() if self._verifies and values is not None else None
-            is_withheld = self.method.needs_finite and values is not None and has_overflowed(values)
-            self.segments[0].send(self._members[0][tracker], None if is_withheld else values, self._weight(tracker))
+        """May start to send a copy of a gradient of the first segment.  The result is discarded if the gradient changes."""
+        if self.overlap and tracker in self._members[0] and tracker not in self.sent and (values := self._values(tracker)) is not None:
+            self.sent[tracker] = tracker.passes, values.clone() if self._verifies else None
+            segment, i = self.segments[0], self._members[0][tracker]
+            segment.addresses[i], segment.weights = values.data_ptr(), np.broadcast_to(self._weight(tracker), len(segment.addresses))
+            segment.send(np.array([i]))
+            segment.addresses[i] = 0
 
     def _has_changed(self, tracker: Tracker) -> bool:
         passes, copy = self.sent[tracker]
@@ -205,12 +196,6 @@ class Reducer:
             return passes != tracker.passes
         values = self._values(tracker)  # bits are compared, because NaN is not equal to itself
         return values is None or not torch.equal(values.view(torch.int32), copy.view(torch.int32))
-
-    def _receive(self) -> dict[int, torch.Tensor]:
-        for tracker in self._members[0]:
-            self.send(tracker)
-        self.sent = {}
-        return self.segments[0].receive()
 
     # ---- the reduction ----
 
@@ -250,7 +235,7 @@ class Reducer:
             vector.store(part)
 
     def _open_among(self, trackers: list[Tracker], comm: Comm) -> Segment:
-        seed = int(self.method.options.get("seed", 0)) + self.segments[0].exchange.steps
+        seed = int(self.method.options.get("seed", 0)) + self.segments[0].exchanges[0].steps
         options = {**unrecorded(self.method.options), "seed": seed, **({"exchange.feedback": 0} if self.method.is_vote else {})}
         try:
             return self._segment(trackers, comm, options)
@@ -261,19 +246,32 @@ class Reducer:
         fallback = {"exchange": "vote:feedback=0"} if self.method.signs else {"aggregate": "median"}
         return self._segment(trackers, comm, {**fallback, "seed": seed})
 
+    def _complete(self, segment: Segment, trackers: Iterable[Tracker], weights: Mapping[Tracker, float], comm: Comm) -> None:
+        """Reduces the gradients that have a weight, if possible where they are."""
+        addresses, copies = [], []
+        for tracker in trackers:
+            grad = tracker.parameter.grad if tracker in weights else None
+            if grad is not None and not (grad.dtype is REAL_DTYPE and is_host_memory(grad) and tracker.parameter.is_contiguous()):
+                copies.append(gradient_of(tracker.parameter))
+                grad = copies[-1].values
+            addresses.append(0 if grad is None else grad.data_ptr())
+        segment.addresses[:-2], segment.weights = addresses, np.array([*(weights.get(t, 0.0) for t in trackers), 0.0, 0.0])
+        segment.complete(lambda sums: self.method.exact and not self.overlap or comm.all_reduce(sums.numpy()))
+        for vector in copies:
+            vector.store()
+
     def _reduce_among(self, ranks: tuple[int, ...], trackers: list[Tracker]) -> None:
         """Gives all ranks the result of ``ranks`` alone: a vote or a median would count the zeros of the others."""
-        parameters = [tracker.parameter for tracker in trackers]
         with contextlib.closing(self.comm.split(int(self.comm.rank in ranks))) as group:
             if self.comm.rank in ranks:
-                self._open_among(trackers, group).reduce(parameters, [1 / len(ranks)] * len(trackers))
-        for vector in map(gradient_of, parameters):
+                self._complete(self._open_among(trackers, group), trackers, dict.fromkeys(trackers, 1 / len(ranks)), group)
+        for vector in (gradient_of(tracker.parameter) for tracker in trackers):
             self.comm.broadcast(vector.values.numpy(), ranks[0])
             vector.store()
 
-    def _exchange(self, used: Mapping[Tracker, tuple[int, ...]], early: Mapping[int, torch.Tensor] | None) -> None:
-        comm, segments = self.comm, list(zip(self.segments, self._members))
-        tables = {t for segment, members in segments for t, i in members.items() if i in segment.feedback.routes.tables}
+    def _exchange(self, used: Mapping[Tracker, tuple[int, ...]]) -> None:
+        comm, segments = self.comm, list(zip(self.segments, map(list, self._members)))
+        tables = {members[i] for segment, members in segments for i in segment.tables}
         weights: dict[Tracker, float] = {}
         wide: dict[Tracker, float] = {}
         partial: dict[tuple[int, ...], list[Tracker]] = {}
@@ -283,71 +281,39 @@ class Reducer:
             elif ranks:
                 (wide if self.method.bypasses(tracker.parameter) else weights)[tracker] = self._weight(tracker)
         for segment, members in segments:
-            present = {i: tracker for tracker, i in members.items() if tracker in weights}
-            if early is None and not segment.feedback.routes.tables and not self.method.scales_signs:
-                segment.reduce([t.parameter if t in weights else None for t in members], [weights.get(t, 0.0) for t in members])
-            else:
-                for i, tracker in reversed(present.items()) if early is None else ():
-                    segment.send(i, self._values(tracker), weights[tracker])
-                results, early = segment.receive() if early is None else early, None  # only the first segment is sent early
-                vectors = {i: gradient_of(tracker.parameter) for i, tracker in present.items()}
-                magnitudes = np.ones(len(vectors))
-                if self.method.scales_signs and vectors:
-                    magnitudes = comm.all_reduce(np.array([weights[present[i]] * mean_magnitude(v.values) for i, v in vectors.items()]))
-                for (i, vector), magnitude in zip(vectors.items(), magnitudes.tolist()):
-                    segment.store(i, results[i], magnitude, vector.values.detach())
-                    vector.store()
-            segment.feedback.end({i for tracker, i in members.items() if used.get(tracker)})
+            self._complete(segment, members, weights, comm)
         if wide:
             self._reduce_in_float64(wide)
         for ranks, trackers in partial.items():
             self._reduce_among(ranks, trackers)
-
-    def _inputs(self, members: Mapping[Tracker, int]) -> tuple[set[int], Gradients]:
-        """Returns the arguments with which a segment's feedback is settled."""
-        trackers = list(members)
-        held = {i for tracker, i in members.items() if tracker.holds_result and tracker.parameter.grad is not None}
-        return held, lambda i: self._values(trackers[i]) if trackers[i].share else None
 
     def reduce(self, keep_local: bool = False) -> None:
         """Reduces every gradient that exists on any rank.  Collective.
         With ``keep_local``, further backward passes may follow without ``zero_grad()``."""
         if self.closed:
             raise TallyError(f"{self.owner} was called after close() or destroy_process_group()")
-        stale = any(map(self._has_changed, self.sent))
-        early = self._receive() if self._overlaps() else None
         error = self._find_error()
-        mine = [] if error else [self._contributes(tracker) for tracker in self.names]
+        if self.sent:
+            self.segments[0].is_stale |= bool(error) or any(map(self._has_changed, self.sent))
+        self.sent, mine = {}, [] if error else [self._contributes(tracker) for tracker in self.names]
         mine += [tracker.parameter.grad is not None and not tracker.passes for tracker in self.names]
-        unsettled = not self.method.exact and any(s.feedback.is_unsettled(*self._inputs(m)) for s, m in zip(self.segments, self._members))
-        same, (stale, overflowed, unsettled) = compare(self.comm, self.owner, self._describe(mine), error,
-                                                       [stale, not error and self._overflowed(), unsettled])
-        if early is not None and (stale or overflowed or unsettled):
-            self.segments[0].feedback.undo()
-            early = None
-        used, known = self._find_used(mine, same), len(self.segments)
+        used = self._find_used(mine, compare(self.comm, self.owner, self._describe(mine), error).same)
         self._cover([tracker for tracker, ranks in used.items() if ranks])
-        if not overflowed and not self.method.exact and (unsettled or len(self.segments) > known):
-            for segment, members in zip(self.segments, self._members):
-                segment.feedback.settle(*self._inputs(members))
         self._prepare(used)
-        if keep_local and self.method.by_rank:
+        if keep_local and self.method.by_rank:  # a vote or a median is repeated with the sum of this rank's passes
             for tracker in used:
                 tracker.keep_local()
-        if overflowed:  # as after an all-reduce, every rank sees it
-            for tracker, ranks in used.items():
-                if ranks and tracker.parameter.grad is not None:
-                    tracker.parameter.grad.detach().fill_(float("nan"))
-        else:
-            self._exchange(used, early)
-        for tracker in used:  # a vote or a median is repeated with the sum of this rank's passes
-            tracker.reset(holds_result=keep_local and not self.method.by_rank and not self.method.exact)
+        self._exchange(used)
+        for segment in self.segments:
+            segment.holds_results = keep_local and not self.method.by_rank
+        for tracker in used:
+            tracker.reset()
 
     def discard(self) -> None:
-        """Ends a step whose gradients are not used.  Collective."""
-        if self._overlaps():
-            self._receive()
-            self.segments[0].feedback.undo()
+        """Ends a step that has overflowed.  Collective."""
+        if self.overlap:
+            self.segments[0].complete(lambda sums: self.comm.all_reduce(sums.numpy()), has_overflowed=True)
+            self.sent, self.segments[0].holds_results = {}, False
 
     # ---- checkpoints ----
 
@@ -356,7 +322,7 @@ class Reducer:
         if self.closed or not self.segments:
             return self._pending_state
         first, *more = (segment.state_dict() for segment in self.segments)
-        return {**first, "rank": self.comm.rank, "later": more} if first else None
+        return {**first, "later": more} if first else None
 
     def load_state_dict(self, state: dict[str, Any] | None, rate: float = 0.0) -> None:
         """Restores :meth:`state_dict` in the next reduction; ``None`` clears the state.  Local.
@@ -367,6 +333,6 @@ class Reducer:
         saved = [state, *state.get("later", [])] if state else []
         for segment, part in zip(self.segments, saved + [{}] * len(self.segments)):
             part = {"state": part} if isinstance(part, torch.Tensor) else part
-            segment.feedback.load_state_dict({"rate": 0.0 if self.method.is_vote else rate, **part} if part else {})
+            segment.load_state_dict({"rate": 0.0 if self.method.is_vote else rate, **part} if part else {})
         if len(saved) > len(self.segments) and not self.method.exact:
-            self.segments[0].feedback.warn("a part of it belongs to parameters that were added or unfrozen later")
+            self.segments[0].warn("a part of it belongs to parameters that were added or unfrozen later")

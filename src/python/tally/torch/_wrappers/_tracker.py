@@ -46,7 +46,6 @@ class Tracker:
 
     Attributes:
         passes: The number of backward passes in ``.grad`` that are not reduced yet.
-        holds_result: Whether they have added to the result of the last reduction.  The reducer sets it where it matters.
         listener: A weak reference to a :class:`Listener`, or ``None``.
     """
 
@@ -54,7 +53,7 @@ class Tracker:
 
     def __init__(self, parameter: torch.Tensor, comm: Comm) -> None:
         self.parameter, self.comm = parameter, comm
-        self.passes, self.holds_result = 0, False
+        self.passes = 0
         self.listener: weakref.ref[Listener] | None = None
         self._share = 0.0
         self._seen = (0, 0)
@@ -107,9 +106,9 @@ class Tracker:
         if self.passes and self.parameter.grad is not None:
             self._local = (self.parameter.grad.detach().clone(), self._share)
 
-    def reset(self, holds_result: bool = False) -> None:
+    def reset(self) -> None:
         """Records that ``.grad`` was reduced or cleared."""
-        self.passes, self.holds_result = 0, holds_result
+        self.passes = 0
         if self._local:
             self._seen = self._identity()
 
@@ -131,8 +130,6 @@ class Tracker:
             return None
         grad, share = self.parameter.grad, self.comm.share
         self._restore_local(grad)
-        if self.holds_result and not self.passes:
-            self.holds_result = grad is not None and bool(grad.any())
         if grad is not None and self.passes and not self._share:
             grad.detach().zero_()
         if grad is None or not self.passes or not self._share:
