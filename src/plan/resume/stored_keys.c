@@ -38,7 +38,7 @@ static bool has_given(const json_t *flags, const char *option,
            tally_spec_value(member, tally_json_text_at(flags, option), key->name).at;
 }
 
-/* The keys of --data follow from its files, and the lines of a model are the contents of its file. */
+/* The keys of --data, except its encodings, follow from its files, and the lines of a model are the contents of its file. */
 tally_status stored_keys_keep(settings *s, const setting *x, const json_t *flags)
 {
     const tally_family *family = tally_settings_family(x->name);
@@ -46,7 +46,12 @@ tally_status stored_keys_keep(settings *s, const setting *x, const json_t *flags
     char ended[TALLY_SPEC_MOST] = "lines";
     size_t used = strlen(ended);
 
-    if (!member || family == &tally_source_family) return TALLY_OK;
+    if (!member) return TALLY_OK;
+    if (family == &tally_source_family)
+        return tally_settings_add_keys(
+            s, x, tally_settings_stored(s, x->name),
+            (key_filter){
+                .only = "encoding test_encoding validation_encoding edges_encoding"});
     for (const tally_option *key = member->options; key && key->name; key++)
         if (has_given(flags, x->name, member, key) &&
             !is_hyperparameter(x->name, key->name))

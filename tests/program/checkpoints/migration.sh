@@ -62,7 +62,7 @@ expect 4 "windows.csv:1: byte 0xe4" "$TALLY" predict guessed windows.csv
 mkdir moved && mv windows.csv moved
 succeed train --resume guessed --data moved/windows.csv --steps 22
 omits "$unchecked"
-succeed train --resume guessed --steps 24
+succeed train --resume guessed --data csv:train=moved/windows.csv,test=wide.csv,label=Städte --steps 24
 sed -i '2s/^1/2/' moved/windows.csv
 "$TALLY" train --resume guessed --steps 26 2>err && fail "a run with a guessed encoding resumes on other data"
 says "trained on different data"
