@@ -221,12 +221,14 @@ static tally_status read_options(allocation *a, const mpi_launcher *l)
     if (a->source || !file) return TALLY_OK;
     a->source = "--hostfile";
     TALLY_TRY(tally_path(a->file, "%s", file));
-    TALLY_TRY(host_list_read(&a->list, file));
-    /* Each mpirun reads only its own form of slots. */
-    a->needs_list = launcher_is_hydra(l)
-                        ? a->list.has_keywords
-                        : launcher_is_open_mpi(l) && a->list.has_colons;
-    return TALLY_OK;
+    const tally_status status = host_list_read(&a->list, file);
+
+    /* Each mpirun reads only plain text, and only its own form of slots. */
+    a->needs_list = a->list.needs_decoding ||
+                    (!status && (launcher_is_hydra(l)
+                                     ? a->list.has_keywords
+                                     : launcher_is_open_mpi(l) && a->list.has_colons));
+    return status;
 }
 
 /* srun has no options for slots.  Intel's Hydra reads them only from -machinefile, and otherwise gives

@@ -20,6 +20,7 @@ typedef struct host_list {
     listed_host *hosts; /* owned */
     size_t count, capacity;
     bool has_colons, has_keywords; /* entries NAME:K; NAME slots=K */
+    bool needs_decoding;           /* its file is not plain UTF-8 with line feeds */
 } host_list;
 
 /* A name that is repeated adds its slots. */

@@ -7,6 +7,7 @@
 #include "base/locale/utf8.h"
 #include "base/scalar.h"
 
+#include <endian.h>
 #include <errno.h>
 #include <inttypes.h>
 
@@ -98,6 +99,17 @@ static bool count_lines(tally_text_decoder *d, const char *text, size_t n)
     return bits < 0x80;
 }
 
+/* Moves on by eight bytes at a time, so some ASCII may be left. */
+static size_t skip_ascii(const char *text, size_t i, size_t n)
+{
+    for (uint64_t word; i + sizeof word <= n && !(text[i] & 0x80); i += sizeof word) {
+        memcpy(&word, text + i, sizeof word);
+        word &= 0x8080808080808080;
+        if (word) return i + (size_t)__builtin_ctzll(le64toh(word)) / 8;
+    }
+    return i;
+}
+
 /* `before`: the text since the last count. */
 static tally_status refuse(tally_text_decoder *d, const char *before, size_t n,
                            char byte)
@@ -129,7 +141,8 @@ tally_status tally_text_decoder_check(tally_text_decoder *d, const char *text, s
     }
     if (d->partial_bytes && (i < n || is_last)) return refuse(d, text, 0, *d->partial);
     if (count_lines(d, text, n)) return TALLY_OK;
-    while (i < n && (length = tally_utf8_read(text + i, n - i, &code)))
+    while ((i = skip_ascii(text, i, n)) < n &&
+           (length = tally_utf8_read(text + i, n - i, &code)))
         i += length;
     if (length) return TALLY_OK;
     if (is_last || n - i >= TALLY_UTF8_MAX || memchr(text + i, '\n', n - i))
@@ -155,6 +168,22 @@ tally_status tally_text_decoder_convert(tally_text_decoder *d, char *in, size_t 
 }
 
 /* ---- whole files ---- */
+
+size_t tally_normalize_newlines(char *text, size_t n)
+{
+    char *to = memchr(text, '\r', n), before = '\0';
+
+    if (!to) return n;
+    for (const char *p = to, *end = text + n; p < end; p++) {
+        char c = *p;
+        bool second = c == '\n' && before == '\r';
+
+        before = c;
+        if (c == '\r') c = '\n';
+        if (!second) *to++ = c;
+    }
+    return (size_t)(to - text);
+}
 
 tally_status tally_text_decode(const char *file, const char *bytes, size_t count,
                                char **text, size_t *n)

@@ -83,4 +83,7 @@ tally_status tally_text_decode(const char *file, const char *bytes, size_t count
 tally_status tally_text_file_read(const char *path, size_t max_bytes, char **text,
                                   size_t *n);
 
+/* Turns CR LF and CR into LF, and returns the new length. */
+size_t tally_normalize_newlines(char *text, size_t n);
+
 #endif

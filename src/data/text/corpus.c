@@ -16,22 +16,6 @@ enum { VOCABULARY = 1024 }; /* the default size */
 
 /* ---- files ---- */
 
-size_t tally_normalize_newlines(char *text, size_t n)
-{
-    char *to = memchr(text, '\r', n), before = '\0';
-
-    if (!to) return n;
-    for (const char *p = to, *end = text + n; p < end; p++) {
-        char c = *p;
-        bool second = c == '\n' && before == '\r';
-
-        before = c;
-        if (c == '\r') c = '\n';
-        if (!second) *to++ = c;
-    }
-    return (size_t)(to - text);
-}
-
 tally_encoding tally_corpus_encoding(const tally_text *o, tally_split split)
 {
     tally_encoding e =

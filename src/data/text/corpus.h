@@ -36,9 +36,6 @@ tally_encoding tally_corpus_encoding(const tally_text *o, tally_split split);
 tally_status tally_corpus_open_file(tally_stream *s, const char *path,
                                     tally_encoding e);
 
-/* \r\n and \r become \n; returns the new length. */
-size_t tally_normalize_newlines(char *text, size_t n);
-
 /* Where the test split of a file of n bytes starts; n if it has none. */
 size_t tally_text_test_start(const tally_text *o, size_t n);
 

@@ -169,13 +169,10 @@ static tally_status read_pairs(reader *r, const char *bytes, size_t n)
     TALLY_SCOPED char *text = NULL;
 
     TALLY_TRY(tally_text_decode(r->path, bytes, n, &text, &n));
-    for (char *line = text, *next; line < text + n; line = next) {
-        char *end = line + strcspn(line, "\r\n");
-
-        next = end + (*end == '\r' && end[1] == '\n' ? 2 : 1);
-        *end = '\0';
+    text[tally_normalize_newlines(text, n)] = '\0';
+    for (char *rest = text; rest;) {
         r->line++;
-        TALLY_TRY(read_line(r, line));
+        TALLY_TRY(read_line(r, strsep(&rest, "\n")));
     }
     if (r->is_refused)
         return TALLY_FAIL(OPTION, "%s has deleted options, so remove them: %s", r->path,

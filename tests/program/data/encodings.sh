@@ -77,4 +77,13 @@ same "$(run train marked-run.ini --model file:path=marked-net.txt --quiet --json
 expect 4 "windows-run.ini:2: .* save the file as UTF-8" "$TALLY" train windows-run.ini
 expect 4 "windows-net.txt:2: .* save the file as UTF-8" "$TALLY" train --model file:path=windows-net.txt
 
+if [ -n "$MPIEXEC" ]; then
+    MPIEXEC=${MPIEXEC%% *}
+    printf '# Größe\rlocalhost slots=2\r' | iconv -f UTF-8 -t UTF-16 >marked-hosts
+    printf 'localhost\n# Größe\n' | iconv -f UTF-8 -t WINDOWS-1252 >windows-hosts
+    line=$(run launch --hostfile marked-hosts --dry-run train | grep '^command')
+    [[ $line == *localhost:2* && $line != *marked-hosts* ]] || fail "mpirun cannot read a marked host file: $line"
+    expect 4 "windows-hosts:2: .* save the file as UTF-8" "$TALLY" launch --hostfile windows-hosts --dry-run train
+fi
+
 finish

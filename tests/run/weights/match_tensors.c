@@ -227,7 +227,7 @@ Test(pairing, shards_must_agree_with_their_index)
     expect_ok(import_shards(index, good));
     cr_assert(eq(str, places, "1 1"));
     expect_fail(import_shards("config.json", good), FORMAT, "is JSON text");
-    expect_fail(import_shards(index, "{"), FORMAT, "not JSON");
+    expect_fail(import_shards(index, "{"), FORMAT, "invalid JSON");
     expect_fail(import_shards(index, "{}"), FORMAT, "no \"weight_map\"");
     expect_fail(import_shards(index, "{\"weight_map\": {\"fc.bias\": \"../b\"}}"),
                 FORMAT, "beside the index");

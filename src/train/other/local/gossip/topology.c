@@ -50,12 +50,13 @@ static tally_status read_edges(gossip_graph *g, const char *path, bool one_way)
     g->edge = calloc(n * n, 1);
     if (!g->edge) return TALLY_FAIL(MEMORY, "no memory for the edges of %zu ranks", n);
     TALLY_TRY(tally_text_file_read(path, FILE_MOST, &text, &length));
+    text[tally_normalize_newlines(text, length)] = '\0';
     for (const char *at = text; *at; line++) {
         int from, to;
 
         while (isblank((unsigned char)*at))
             at++;
-        if (!strchr("\r\n#", *at)) {
+        if (!strchr("\n#", *at)) {
             if (!read_rank(&at, g->ranks, &from) || !read_rank(&at, g->ranks, &to))
                 return TALLY_FAIL(
                     FORMAT, "%s:%zu: expected two ranks below %d, such as \"0 1\"",
