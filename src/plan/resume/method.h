@@ -25,4 +25,7 @@ tally_status method_change(const resumed_request *r, const char *folder);
 /* stored_keys.c: puts the stored keys before those of x's spec.  flags: the earlier ones, or NULL. */
 tally_status stored_keys_keep(settings *s, const setting *x, const json_t *flags);
 
+/* An input that is stored as TALLY_UNDECLARED stays so if a flag names windows-1252 for it. */
+tally_status stored_keys_keep_undeclared(settings *s);
+
 #endif

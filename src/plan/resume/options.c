@@ -291,6 +291,7 @@ static tally_status load_options(settings *s, const char *folder,
     for (size_t i = 0; i < s->count; i++)
         if (s->at[i].origin > TALLY_FROM_MANIFEST)
             TALLY_TRY(stored_keys_keep(s, &s->at[i], earlier));
+    TALLY_TRY(stored_keys_keep_undeclared(s));
     return resolve_levels(s, description, earlier);
 }
 

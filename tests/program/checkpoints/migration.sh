@@ -59,6 +59,11 @@ has_loss guessed
 succeed eval guessed --test-data cities.csv --json
 has_loss guessed
 expect 4 "windows.csv:1: byte 0xe4" "$TALLY" predict guessed windows.csv
+cp -r guessed named
+succeed train --resume named --data.encoding windows-1252 --steps 22
+omits "$unchecked"
+succeed train --resume named --data csv:train=windows.csv,test=wide.csv,label=Städte,encoding=CP1252 --steps 24
+"$TALLY" train --resume named --data.encoding windows-1251 --steps 26 2>err && fail "a run resumes in another encoding"
 mkdir moved && mv windows.csv moved
 succeed train --resume guessed --data moved/windows.csv --steps 22
 omits "$unchecked"
