@@ -115,7 +115,7 @@ static tally_status add_file(predict_input *r, const char *path, bool in_folder)
 static tally_status add_path(predict_input *r, const char *name,
                              tally_name_list *unread)
 {
-    static const tally_image_layout no_splits;
+    static const tally_image_layout no_splits = {.encoding.any_bytes = true};
     __attribute__((cleanup(tally_image_list_close))) tally_image_list folder = {0};
     char path[TALLY_PATH_MOST];
     const char *shards = tally_image_shards_probe(name, false);

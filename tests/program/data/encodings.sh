@@ -3,6 +3,7 @@
 
 # shellcheck source=tests/program/lib.sh
 source "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
+stripes=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../../compat/3/data/stripes")
 cd "$work" || exit 1
 export TALLY_CACHE=$work/cache
 
@@ -65,6 +66,15 @@ run train --resume csv --steps 24 --quiet
 cp utf8.csv excel.csv
 train --init-from csv --data excel.csv --out tuned
 ! grep -q 'encoding=' tuned/manifest.json || fail "--init-from has inherited an encoding"
+
+# ---- class folders ----
+classes=("$stripes"/train/*)
+mkdir photos
+for i in 0 1; do cp -r "${classes[i]}" photos/"$(iconv -f UTF-8 -t CP866 <<<"${answers[i]}")"; done
+refuses "a class in photos:1" encoding train --data photos
+train --data photos --data.encoding CP866 --out classes
+grep -q нет classes/manifest.json || fail "the names of the classes are garbled"
+run predict classes photos >/dev/null
 
 # ---- files without an option ----
 printf 'steps = 3\r\n# Größe\r\n' >run.ini

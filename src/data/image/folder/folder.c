@@ -121,6 +121,8 @@ static tally_status read_folder(tally_image_list *l, const char *root,
 
     *l = (tally_image_list){0};
     TALLY_TRY(tally_image_layout_find(&layout, root, rules));
+    layout.encoding = rules->encoding;
+    layout.encoding.any_bytes = rules->unlabelled;
     TALLY_TRY(tally_image_list_read(l, root, &layout));
     TALLY_TRY(follow_record(l));
     TALLY_TRY(label(l, &layout, rules));

@@ -18,15 +18,16 @@ typedef struct tally_folder_rules {
     const char *column; /* of that table; NULL: it is detected */
     bool has_targets;   /* the labels in that table are numbers to predict */
     int alike;          /* the option */
-    tally_encoding encoding; /* of that table */
+    tally_encoding encoding; /* of that table, and of names that are not UTF-8 */
 } tally_folder_rules;
 
 /* Paths are relative to the root. */
 typedef struct tally_image_layout {
     char base[TALLY_PATH_MOST];      /* holds the splits or the classes; "": the root */
     char folder[3][TALLY_PATH_MOST]; /* of each split; "": none */
-    bool has_folders; /* one of them is set; otherwise base has the classes */
-    bool inside;      /* each class folder has one folder per split */
+    bool has_folders;        /* one of them is set; otherwise base has the classes */
+    bool inside;             /* each class folder has one folder per split */
+    tally_encoding encoding; /* of names that are not UTF-8 */
 } tally_image_layout;
 
 /* Returns TALLY_FORMAT if the layout is ambiguous, or TALLY_FILE. */

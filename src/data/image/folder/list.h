@@ -34,6 +34,7 @@ typedef struct tally_image_list {
     char **class; /* names in UTF-8 */
     size_t classes, class_capacity;
     struct json_t *class_index;    /* by name, until the classes are sorted */
+    tally_encoding encoding;       /* of their names, until then */
     bool has[3];                   /* folders or tables define that split */
     tally_name_list skipped;       /* folders and broken links that were not read */
     size_t skipped_images;         /* in them */

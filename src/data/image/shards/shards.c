@@ -312,6 +312,7 @@ static tally_status make_list(tally_image_list *l, const decoding *d, const char
 {
     tally_image_list_close(l);
     *l = (tally_image_list){.root = strdup(path),
+                            .encoding = rules->encoding,
                             .class_index = json_object(),
                             .skipped = d->plan->left_out};
     if (!l->root || !l->class_index)
