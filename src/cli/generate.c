@@ -5,6 +5,7 @@
  * launcher only rank 0 works. */
 
 #include "api/inference/inference.h"
+#include "base/allocation.h"
 #include "base/digits.h"
 #include "base/printable.h"
 #include "base/scalar.h"
@@ -17,6 +18,7 @@
 #include "kernels/gemm/blas_buffers.h"
 #include "kernels/gemm/gemm.h"
 #include "kernels/machine/topology.h"
+#include "tools/console/arguments.h"
 #include "tools/console/command.h"
 #include "tools/console/help.h"
 #include "tools/console/words.h"
@@ -255,9 +257,12 @@ static bool emit(void *context, const char *bytes, size_t n)
 
 static tally_status add_tools(json_t *arguments, const char *path)
 {
+    TALLY_SCOPED char *bytes = NULL;
     json_auto_t *tools = NULL;
+    size_t n = 0;
 
-    TALLY_TRY(tally_json_read(path, 0, &tools));
+    TALLY_TRY(cli_read_bytes(path, &bytes, &n));
+    TALLY_TRY(tally_json_decode(path, bytes, n, 0, &tools));
     if (!json_is_array(tools))
         return TALLY_FAIL(FORMAT, "%s is not a list of tools", path);
     json_object_set(arguments, "tools", tools);

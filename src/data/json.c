@@ -3,6 +3,7 @@
 #include "data/json.h"
 
 #include "base/allocation.h"
+#include "base/file.h"
 #include "base/strbuf.h"
 #include "data/io/decoder.h"
 
@@ -59,16 +60,25 @@ json_t *tally_json_parse(const char *text, size_t n, json_error_t *error)
     return copy.failed ? NULL : json_loadb(copy.at, copy.n, JSON_ALLOW_NUL, error);
 }
 
-tally_status tally_json_read(const char *path, size_t flags, json_t **json)
+tally_status tally_json_decode(const char *path, const char *bytes, size_t n,
+                               size_t flags, json_t **json)
 {
     TALLY_SCOPED char *text = NULL;
     json_error_t error;
-    size_t n;
 
-    *json = NULL;
-    TALLY_TRY(tally_text_file_read(path, 128 << 20, &text, &n));
+    TALLY_TRY(tally_text_decode(path, bytes, n, &text, &n));
     *json = json_loadb(text, n, flags, &error);
     return *json ? TALLY_OK
                  : TALLY_FAIL(FORMAT, "%s:%d: invalid JSON: %s", path, error.line,
                               error.text);
+}
+
+tally_status tally_json_read(const char *path, size_t flags, json_t **json)
+{
+    TALLY_SCOPED char *bytes = NULL;
+    size_t n;
+
+    *json = NULL;
+    TALLY_TRY(tally_file_read(path, 128 << 20, &bytes, &n));
+    return tally_json_decode(path, bytes, n, flags, json);
 }

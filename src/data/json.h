@@ -16,6 +16,10 @@ json_t *tally_json_parse(const char *text, size_t n, json_error_t *error);
 /* Reads a text file of at most 128 MiB, with the flags of json_loadb.  Returns TALLY_FILE, or TALLY_FORMAT with the line. */
 tally_status tally_json_read(const char *path, size_t flags, json_t **json);
 
+/* The same for the bytes of such a file. */
+tally_status tally_json_decode(const char *path, const char *bytes, size_t n,
+                               size_t flags, json_t **json);
+
 /* "" if the key is absent or is no string. */
 static inline const char *tally_json_text_at(const json_t *json, const char *key)
 {

@@ -45,8 +45,7 @@ def class_names(info: dict) -> dict[str, list[str]]:
 def handle(request: dict) -> dict:
     """The reply has the name of the split of each file, and the class names of each column."""
     folder = request["folder"]
-    with open(os.path.join(folder, "README.md"), encoding="utf-8-sig", errors="replace") as file:
-        header = re.match(r"\s*---\s*\n(.*?)\n---", file.read(), re.DOTALL)
+    header = re.match(r"\s*---\s*\n(.*?)\n---", request["text"], re.DOTALL)
     card = (yaml.load(header[1], yaml.BaseLoader) if header else None) or {}  # all scalars stay strings
     config = choose_config(folder, as_list(card.get("configs")))
     name = config.get("config_name", "default")

@@ -8,6 +8,8 @@
 
 #include "base/allocation.h"
 #include "base/file.h"
+#include "base/system/directory.h"
+#include "data/io/decoder.h"
 #include "data/io/file_name.h"
 #include "data/json.h"
 #include "data/python/python.h"
@@ -23,8 +25,11 @@ static bool is_unlisted(char *path, const char *file, const char *key)
 
     if (!name) return false;
     *name++ = '\0';
-    json_auto_t *json =
-        tally_path(index, "%s/%s", path, file) ? NULL : json_load_file(index, 0, NULL);
+    json_auto_t *json = NULL;
+
+    if (tally_exists_in(path, file) &&
+        (tally_path(index, "%s/%s", path, file) || tally_json_read(index, 0, &json)))
+        tally_error_clear();
     const json_t *list = json_object_get(json, key);
 
     for (size_t i = 0; i < json_array_size(list); i++) {
@@ -48,18 +53,33 @@ bool tally_shard_is_stale(const char *path)
             is_unlisted(copy, "dataset_dict.json", "splits"));
 }
 
+static bool is_card(const char *text)
+{
+    return strstr(text, "\nconfigs:") || strstr(text, "class_label:");
+}
+
 tally_status tally_card_read(const char *folder, json_t **card)
 {
     __attribute__((cleanup(tally_python_close))) tally_python python = {0};
-    TALLY_SCOPED char *text = NULL;
+    TALLY_SCOPED char *bytes = NULL, *text = NULL;
     char path[TALLY_PATH_MOST];
+    size_t n;
 
     TALLY_TRY(tally_path(path, "%s/README.md", folder));
     if (!tally_file_exists(path)) return TALLY_OK;
-    TALLY_TRY(tally_file_read(path, CARD_BYTES_MAX, &text, &(size_t){0}));
-    if (!strstr(text, "\nconfigs:") && !strstr(text, "class_label:")) return TALLY_OK;
+    TALLY_TRY(tally_file_read(path, CARD_BYTES_MAX, &bytes, &n));
+    const tally_status status = tally_text_decode(path, bytes, n, &text, &n);
+
+    /* Any other README.md need not be valid text. */
+    if (text) text[tally_normalize_newlines(text, n)] = '\0';
+    if (!is_card(text ? text : bytes)) {
+        tally_error_clear();
+        return TALLY_OK;
+    }
+    TALLY_TRY(status);
     TALLY_TRY(tally_python_open(&python, &tally_script_card, path));
-    if (!tally_python_call(&python, json_pack("{s:s}", "folder", folder), card))
+    if (!tally_python_call(
+            &python, json_pack("{s:s, s:s}", "folder", folder, "text", text), card))
         return TALLY_OK;
     return TALLY_FAIL(FORMAT, "%s: %s", path, tally_error_sentence());
 }

@@ -147,7 +147,7 @@ static tally_status read_line(reader *r, char *line)
 }
 
 /* The bytes of a file or pipe, owned by the caller. */
-static tally_status read_bytes(const char *path, char **bytes, size_t *n)
+tally_status cli_read_bytes(const char *path, char **bytes, size_t *n)
 {
     FILE *file = fopen(path, "r");
 
@@ -159,7 +159,7 @@ static tally_status read_bytes(const char *path, char **bytes, size_t *n)
     fclose(file);
     if (failed) return TALLY_FAIL_ERRNO(why, "cannot read %s", path);
     if (*n > FILE_BYTES_MAX)
-        return TALLY_FAIL(FORMAT, "%s exceeds the limit of %d MiB for a run file", path,
+        return TALLY_FAIL(FORMAT, "%s exceeds the limit of %d MiB", path,
                           FILE_BYTES_MAX >> 20);
     return *bytes ? TALLY_OK : TALLY_FAIL(MEMORY, "%s: no memory to read it", path);
 }
@@ -185,7 +185,7 @@ static tally_status read_file(const char *path, cli_run_file *kept, settings *re
     reader r = {.path = path, .request = request};
     cli_run_file own = {0}, *file = kept ? kept : &own;
     tally_status status =
-        file->bytes ? TALLY_OK : read_bytes(path, &file->bytes, &file->n);
+        file->bytes ? TALLY_OK : cli_read_bytes(path, &file->bytes, &file->n);
 
     if (!status) status = read_pairs(&r, file->bytes, file->n);
     free(own.bytes);

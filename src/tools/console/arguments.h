@@ -54,6 +54,9 @@ tally_status cli_arguments_read_own(
     const cli_flag *flags, int count, char *const *words,
     tally_status (*other)(void *job, const char *argument), void *job);
 
+/* Reads a file or a pipe of at most 1 MiB.  *bytes is the caller's, also after a failure. */
+tally_status cli_read_bytes(const char *path, char **bytes, size_t *n);
+
 /* Reads a run file: lines "name = value", comments after ; or #.  Returns TALLY_FILE,
  * TALLY_FORMAT or TALLY_OPTION, with file and line. */
 tally_status cli_arguments_read_file(const char *path, settings *request);

@@ -2,6 +2,7 @@
 # Which rows, files and images a run reads, and the paths of a run file.
 # shellcheck source=tests/program/lib.sh
 source "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
+llama=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../../compat/3/data/llama")
 cd "$work" || exit 1
 export XDG_CACHE_HOME=$work/cache
 
@@ -28,6 +29,8 @@ configs:
 ---
 END
 expect 0 " 7 examples.*1 test file" plan card
+cp -r card wide && iconv -f UTF-8 -t UTF-16 card/README.md >wide/README.md
+expect 0 " 7 examples.*1 test file" plan wide
 TALLY_PYTHON=/nowhere expect 10 "README.md needs Python with PyYAML" plan card
 { echo '{"text": 1}' && examples 7; } >bad.jsonl
 expect 0 "warning: skipped 1 unusable row (bad.jsonl:1" plan bad.jsonl
@@ -47,6 +50,8 @@ END
 for template in calls strings; do
     expect 0 '<assistant>«Hello.*«rain {"town": "Ur"}' plan chat.jsonl --data.template $template.jinja
 done
+echo '{{ tools[0].name }}' >tools.jinja
+expect 0 "tokens in" "$TALLY" generate "$llama" --chat Go --tokens 2 --template tools.jinja --tools <(echo '[{"name": "rain"}]')
 
 # ---- tables in JSON Lines, and validation files that ranks share ----
 for i in {1..12}; do echo "$((i % 5)).125,$((i % 2))"; done >rows

@@ -168,13 +168,14 @@ static bool is_adapter(const char *dir)
 static json_t *list_weight_files(const char *dir)
 {
     char path[TALLY_PATH_MOST];
-    json_auto_t *index = !has_file(dir, single_file) &&
-                                 tally_path(path, "%s/%s", dir, index_file) == TALLY_OK
-                             ? json_load_file(path, 0, NULL)
-                             : NULL;
+    json_auto_t *index = NULL;
     json_t *files = json_object(), *file;
     const char *tensor;
 
+    if (!has_file(dir, single_file) && has_file(dir, index_file) &&
+        (tally_path(path, "%s/%s", dir, index_file) ||
+         tally_json_read(path, 0, &index)))
+        tally_error_clear();
     json_object_foreach(json_object_get(index, "weight_map"), tensor, file)
     {
         json_object_set_new(files, json_string_value(file), json_true());
