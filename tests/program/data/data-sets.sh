@@ -50,7 +50,7 @@ END
 for template in calls strings; do
     expect 0 '<assistant>«Hello.*«rain {"town": "Ur"}' plan chat.jsonl --data.template $template.jinja
 done
-echo '{{ tools[0].name }}' >tools.jinja
+echo '{{ tools[0].name }}{% for m in messages %}{{ m.content }}{% endfor %}' >tools.jinja
 expect 0 "tokens in" "$TALLY" generate "$llama" --chat Go --tokens 2 --template tools.jinja --tools <(echo '[{"name": "rain"}]')
 
 # ---- tables in JSON Lines, and validation files that ranks share ----
