@@ -129,7 +129,7 @@ static tally_status detect_contents(const tally_stream *s, const char **source)
 }
 
 static tally_status detect_file(const char *path, tally_data_hint hint,
-                                const char **source)
+                                const char *encoding, const char **source)
 {
     TALLY_SCOPED_STREAM stream = {0};
     const bool is_told = hint == TALLY_HINT_TABLE || hint == TALLY_HINT_BYTES;
@@ -141,13 +141,14 @@ static tally_status detect_file(const char *path, tally_data_hint hint,
     *source = hint == TALLY_HINT_BYTES ? "text:file" : "csv:train";
     if (is_told || tally_name_is_of(path, tables)) return TALLY_OK;
     if (tally_name_is_of(path, ".npz")) return detect_archive(path, source);
-    /* Only the source knows its encoding, and checks it. */
-    TALLY_TRY(tally_stream_open(&stream, path, (tally_encoding){TALLY_UNDECLARED}));
+    /* The source may have a stored encoding, and checks the bytes. */
+    TALLY_TRY(tally_stream_open(
+        &stream, path, (tally_encoding){encoding ? encoding : TALLY_UNDECLARED}));
     return detect_contents(&stream, source);
 }
 
-tally_status tally_source_detect(const char *path, tally_data_hint hint, char *spec,
-                                 size_t most)
+tally_status tally_source_detect(const char *path, tally_data_hint hint,
+                                 const char *encoding, char *spec, size_t most)
 {
     const char *source = "";
     bool quoted = strchr(path, ',') != NULL;
@@ -169,7 +170,7 @@ tally_status tally_source_detect(const char *path, tally_data_hint hint, char *s
     else if (tally_is_directory(path))
         TALLY_TRY(detect_folder(path, hint, &source));
     else
-        TALLY_TRY(detect_file(path, hint, &source));
+        TALLY_TRY(detect_file(path, hint, encoding, &source));
     int length = snprintf(spec, most, "%s=%s%s%s", source, quoted ? "(" : "", path,
                           quoted ? ")" : "");
     if (length < 0 || (size_t)length >= most)

@@ -20,8 +20,9 @@ typedef enum tally_data_hint {
 
 /* spec <- the source for `path`, such as "csv:train=PATH" or "pictures:dir=PATH".
  *
- * Returns TALLY_OPTION when the kind cannot be told, or fails as reading does.  Local. */
-tally_status tally_source_detect(const char *path, tally_data_hint hint, char *spec,
-                                 size_t most);
+ * Returns TALLY_OPTION when the kind cannot be told, or fails as reading does.  Local.
+ * encoding: that of --data.encoding, or NULL. */
+tally_status tally_source_detect(const char *path, tally_data_hint hint,
+                                 const char *encoding, char *spec, size_t most);
 
 #endif

@@ -290,12 +290,14 @@ static tally_status find_source(const settings *s, const char *path,
                                 char spec[TALLY_SPEC_MOST])
 {
     const tally_data_hint hint = find_hint(s, path);
+    const setting *encoding = tally_settings_winner(s, "data.encoding");
     const char *stored = tally_settings_stored(s, "data");
     tally_status status = TALLY_OK;
 
     if (stored_source_reads(s, path, hint != TALLY_HINT_NONE, &status) || status)
         return status ? status : stored_source_move(s, path, spec);
-    TALLY_TRY(tally_source_detect(path, hint, spec, TALLY_SPEC_MOST));
+    TALLY_TRY(tally_source_detect(path, hint, encoding ? encoding->value : NULL, spec,
+                                  TALLY_SPEC_MOST));
     if (!stored || !stored_source_has_moved(stored, path, &status) || status ||
         tally_spec_member(&tally_source_family, stored) !=
             tally_spec_member(&tally_source_family, spec))

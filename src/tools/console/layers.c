@@ -72,7 +72,7 @@ tally_status cli_layers_print(const char *model, const char *data)
 
     TALLY_TRY(tally_config_check_data_name(NULL, data));
     if (tally_config_is_path(data)) {
-        TALLY_TRY(tally_source_detect(data, TALLY_HINT_NONE, spec, sizeof spec));
+        TALLY_TRY(tally_source_detect(data, TALLY_HINT_NONE, NULL, spec, sizeof spec));
         data = spec;
     }
     TALLY_TRY(tally_model_length(model, &length));

@@ -250,8 +250,8 @@ Test(units, token_files_give_each_window_once)
         write_tokens("web_val_000000.bin", width, magic[i], ROWS);
         write_tokens("web_train_000001.bin", width, magic[i], ROWS);
         write_tokens("web_train_000002.bin", width, magic[i], ROWS);
-        expect_ok(
-            tally_source_detect(scratch_path(""), TALLY_HINT_NONE, text, sizeof text));
+        expect_ok(tally_source_detect(scratch_path(""), TALLY_HINT_NONE, NULL, text,
+                                      sizeof text));
         cr_assert(strstr(text, "tokenized:") == text, "%s", text);
         snprintf(text, sizeof text, "tokenized:length=16,stride=%zu,train", stride[i]);
         expect_ok(open_data(&s, text, "", "1024", NULL));

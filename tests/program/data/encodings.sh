@@ -53,6 +53,8 @@ refuses koi.csv:2 validation_encoding train "${options[@]}" --validation-data ko
 train "${options[@]}" --validation-data koi.csv --data.validation_encoding KOI8-R
 iconv -f UTF-8 -t UTF-16LE utf8.csv >wide.csv
 expect 4 "name the encoding UTF-16LE" "$TALLY" train --data wide.csv --label answer
+iconv -f UTF-8 -t UTF-16LE utf8.txt >wide.txt
+train --data wide.txt --data.encoding UTF-16LE --model $small --data.length 8
 
 # ---- other files for a stored run ----
 wanted=$(run predict csv utf8.csv)
