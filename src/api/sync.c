@@ -498,7 +498,7 @@ static tally_status restore_arrays(tally_sync *s, const tally_program_state *sta
 
 tally_status tally_sync_restore(tally_sync *s, const void *bytes, size_t size)
 {
-    tally_program_state state;
+    tally_program_state state = {0};
     bool has_changed;
 
     TALLY_TRY(describe_state(s, &state));

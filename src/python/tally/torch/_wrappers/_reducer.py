@@ -97,9 +97,9 @@ class Reducer:
                                     for t in names]).encode()
         self.names = names
         for tracker in names:
-            tracker.attach()
             if listener is not None:
                 tracker.listener = weakref.ref(listener)
+            tracker.attach()
 
     def open(self, overlap: bool = False, verify: bool = False) -> None:
         """Opens the exchange for the parameters that require gradients now.  Collective.

@@ -26,11 +26,11 @@ def after_backward(callback: Callable[[], None]) -> None:
 
 def _weakly(method: Any) -> Callable[..., Any]:
     """Wraps a bound method so that autograd's hook does not keep its object alive."""
-    reference = weakref.WeakMethod(method)
+    reference, function = weakref.ref(method.__self__), method.__func__
 
     def hook(*arguments: Any) -> Any:
         alive = reference()
-        return alive(*arguments) if alive else None
+        return function(alive, *arguments) if alive else None
 
     return hook
 
@@ -59,7 +59,7 @@ class Tracker:
         self._seen = (0, 0)
         self._local: tuple[torch.Tensor, float] | None = None
         self._node: Any = None
-        self._hooked_as: tuple[torch.dtype, torch.device] | None = None
+        self._hooked_as: tuple[torch.dtype, torch.device, bool] | None = None
         self._handles: list[Any] = []
         weakref.finalize(self, _remove, self._handles).atexit = False
 
@@ -75,7 +75,7 @@ class Tracker:
     def attach(self) -> None:
         """Registers the hooks, again if ``Module.to()`` has replaced the accumulator node."""
         parameter = self.parameter
-        kind = (parameter.dtype, parameter.device)
+        kind = (parameter.dtype, parameter.device, self.listener is not None)
         if kind == self._hooked_as or not parameter.requires_grad:
             return
         if torch.is_inference_mode_enabled():
@@ -84,8 +84,9 @@ class Tracker:
         with torch.enable_grad():
             expanded: Any = parameter.expand_as(parameter)
         self._node, self._hooked_as = expanded.grad_fn.next_functions[0][0], kind
-        self._handles += [self._node.register_prehook(_weakly(self._before)),
-                          self._node.register_hook(_weakly(self._after))]
+        self._handles.append(self._node.register_prehook(_weakly(self._before)))
+        if self.listener is not None:
+            self._handles.append(self._node.register_hook(_weakly(self._after)))
 
     @property
     def share(self) -> float:
