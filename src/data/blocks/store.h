@@ -50,12 +50,13 @@ typedef struct tally_store_input {
     uint64_t bytes;          /* estimated size of all blocks; 0: that of the input */
 
     /* Builds units[unit], always to the same bytes (clear the padding of structs).  Runs on
-     * several threads at once, and at any time until the store is closed.  *workspace
-     * starts as NULL and is kept between the calls of one thread, for a decoder or a child
+     * several threads at once, and at any time until the store is closed.  The workspace
+     * starts zeroed and is kept between the calls of one thread, for a decoder or a child
      * process.  A thread gets its units in rising order.  It must not use team.h. */
-    tally_status (*build)(void *context, size_t unit, void **workspace,
+    tally_status (*build)(void *context, size_t unit, void *workspace,
                           tally_unit_writer *w);
-    void (*close_workspace)(void *workspace); /* may be NULL */
+    size_t workspace_bytes;                   /* 0: the workspace is NULL */
+    void (*close_workspace)(void *workspace); /* releases its contents; may be NULL */
     void *context;                            /* must outlive the store */
 
     /* For units of several files: path <- file i of a unit; false after the last.  May be NULL. */

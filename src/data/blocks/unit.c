@@ -237,7 +237,10 @@ static tally_status fill(tally_unit_writer *w, size_t unit, void **workspace)
 
     TALLY_TRY(store_check_copied(s, unit));
     tally_strbuf_extend(&w->record, sizeof(unit_record));
-    TALLY_TRY(s->input.build(s->input.context, unit, workspace, w));
+    const size_t bytes = s->input.workspace_bytes;
+    if (bytes && !*workspace && !(*workspace = tally_allocate(bytes, 1)))
+        return TALLY_FAIL(MEMORY, "no memory for %zu bytes to prepare the data", bytes);
+    TALLY_TRY(s->input.build(s->input.context, unit, *workspace, w));
     TALLY_TRY(tally_strbuf_status(&w->summary));
     tally_strbuf_add(&w->record, tally_strbuf_text(&w->summary).at, w->summary.n);
     tally_strbuf_add(&w->record, zeros, -w->summary.n % sizeof(uint64_t));
@@ -338,5 +341,6 @@ tally_status store_verify_unit(tally_block_store *s, size_t unit)
 void store_close_workspace(const tally_block_store *s, void **workspace)
 {
     if (*workspace && s->input.close_workspace) s->input.close_workspace(*workspace);
+    free(*workspace);
     *workspace = NULL;
 }

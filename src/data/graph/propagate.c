@@ -57,14 +57,18 @@ double tally_hops_row_bytes(const tally_hops *h)
            sizeof(tally_real);
 }
 
+static size_t workspace_bytes(const tally_hops *h)
+{
+    return 2 * h->features->rows * width_of(h->features) * sizeof(tally_real);
+}
+
 double tally_hops_work_bytes(const tally_hops *h)
 {
     const tally_csr *m = h->features;
 
     if (!m->columns) return 0;
-    return 2 * (double)m->rows * (double)width_of(m) * sizeof(tally_real) +
-           (double)(m->first[m->rows] + m->rows) *
-               (sizeof(tally_real) + sizeof(uint32_t));
+    return (double)workspace_bytes(h) + (double)(m->first[m->rows] + m->rows) *
+                                            (sizeof(tally_real) + sizeof(uint32_t));
 }
 
 /* x: nodes × width <- a slab of H. */
@@ -127,7 +131,7 @@ static tally_status add_blocks(const tally_hops *h, slab s, const tally_real *x,
 }
 
 /* Writes all hops of a slab to w, or if that is NULL to h->rows. */
-static tally_status propagate(void *context, size_t unit, void **workspace,
+static tally_status propagate(void *context, size_t unit, void *workspace,
                               tally_unit_writer *w)
 {
     const tally_hops *h = context;
@@ -135,10 +139,7 @@ static tally_status propagate(void *context, size_t unit, void **workspace,
                  columns = h->features->columns;
     const slab s = slab_at(h->features, unit);
 
-    if (!*workspace) *workspace = tally_allocate(2 * nodes, width * sizeof(tally_real));
-    if (!*workspace)
-        return TALLY_FAIL(MEMORY, "no memory to propagate over %zu nodes", nodes);
-    tally_real *x = *workspace, *y = x + nodes * width;
+    tally_real *x = workspace, *y = x + nodes * width;
 
     spread(h->features, s, x);
     for (size_t k = 0;; k++) {
@@ -163,14 +164,14 @@ static tally_status propagate(void *context, size_t unit, void **workspace,
 tally_status tally_hops_compute(tally_hops *h)
 {
     const size_t row = (h->hops + 1) * h->features->columns;
-    TALLY_SCOPED void *workspace = NULL;
+    TALLY_SCOPED void *workspace = tally_allocate(workspace_bytes(h), 1);
 
     h->rows = tally_allocate(h->count * row + 1, sizeof *h->rows);
-    if (!h->rows)
+    if (!h->rows || !workspace)
         return TALLY_FAIL(MEMORY, "no memory for %zu rows of %zu features", h->count,
                           row);
     for (size_t i = 0; i < count_slabs(h->features); i++)
-        TALLY_TRY(propagate(h, i, &workspace, NULL));
+        TALLY_TRY(propagate(h, i, workspace, NULL));
     return TALLY_OK;
 }
 
@@ -188,16 +189,16 @@ tally_status tally_hops_store(tally_hops *h, uint64_t key, const char *folder)
                          .bytes = h->count * (h->hops + 1) *
                                   slab_at(h->features, i).count * sizeof(tally_real)};
     const tally_data_group *group = tally_group_set(&alone);
-    const tally_status status =
-        tally_block_store_open(&h->store, &(tally_store_input){.kind = "graph 1",
-                                                               .settings = key,
-                                                               .units = units,
-                                                               .count = count,
-                                                               .build = propagate,
-                                                               .close_workspace = free,
-                                                               .context = h,
-                                                               .persistent = true,
-                                                               .folder = folder});
+    const tally_status status = tally_block_store_open(
+        &h->store, &(tally_store_input){.kind = "graph 1",
+                                        .settings = key,
+                                        .units = units,
+                                        .count = count,
+                                        .build = propagate,
+                                        .workspace_bytes = workspace_bytes(h),
+                                        .context = h,
+                                        .persistent = true,
+                                        .folder = folder});
 
     tally_group_set(group);
     return status;

@@ -29,10 +29,8 @@ static void close_workspace(void *context)
 {
     workspace *w = context;
 
-    if (!w) return;
     tally_tokenizing_close(&w->z);
     tally_record_reader_close(&w->reader);
-    free(w);
 }
 
 /* The encoder's cache, the chat formats and the Python processes serve all units of a thread. */
@@ -67,18 +65,14 @@ static void add_summary(tally_strbuf *to, const summary *s, const json_t *unseen
     tally_strbuf_add_text(to, text ? text : "{}");
 }
 
-static tally_status build(void *context, size_t unit, void **kept,
-                          tally_unit_writer *to)
+static tally_status build(void *context, size_t unit, void *kept, tally_unit_writer *to)
 {
     const tally_example_split *p = context;
-    workspace *w = *kept ? *kept : calloc(1, sizeof *w);
+    workspace *w = kept;
+    tally_tokenizing *z = &w->z;
     summary s = {.counts.unusable.is_continued = unit > 0};
 
-    if (!w) return TALLY_FAIL(MEMORY, "no memory for a tokenizer");
-    tally_tokenizing *z = &w->z;
-
-    if (!*kept) *z = p->settings;
-    *kept = w;
+    if (!z->tokens) *z = p->settings;
     TALLY_TRY(begin_unit(w, p, unit, to));
     w->reader.rows.unusable = &s.counts.unusable;
     const tally_status status = tally_tokenize_records(z, &w->reader, &s.counts);
@@ -252,9 +246,13 @@ static tally_status hash_settings(const tally_example_split *p,
 
 tally_status tally_example_split_prepare(tally_example_split *p, tally_tokenizing *z)
 {
-    tally_store_input how = {"examples 3",   .bytes = 2 * p->input.bytes,
-                             .build = build, .close_workspace = close_workspace,
-                             .context = p,   .file = tally_input_file};
+    tally_store_input how = {"examples 3",
+                             .bytes = 2 * p->input.bytes,
+                             .build = build,
+                             .workspace_bytes = sizeof(workspace),
+                             .close_workspace = close_workspace,
+                             .context = p,
+                             .file = tally_input_file};
 
     p->settings = (tally_tokenizing){z->tokens,
                                      z->format,

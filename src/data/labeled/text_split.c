@@ -30,10 +30,8 @@ static void close_workspace(void *context)
 {
     workspace *w = context;
 
-    if (!w) return;
     tally_text_encoder_close(&w->encoder);
     tally_row_reader_close(&w->file);
-    free(w);
 }
 
 static void close_reading(reading *r)
@@ -173,15 +171,13 @@ static void write_summary(reading *r, tally_strbuf *to)
     tally_strbuf_add_text(to, names ? names : "");
 }
 
-static tally_status build(void *context, size_t unit, void **kept,
-                          tally_unit_writer *to)
+static tally_status build(void *context, size_t unit, void *kept, tally_unit_writer *to)
 {
     const tally_text_split *p = context;
     const tally_file_range *range = tally_input_range(&p->input, unit);
-    workspace *w = *kept = *kept ? *kept : calloc(1, sizeof *w);
+    workspace *w = kept;
     summary s = {.counts.unusable.is_continued = unit > 0};
 
-    if (!w) return TALLY_FAIL(MEMORY, "no memory for a tokenizer");
     __attribute__((cleanup(close_reading)))
     reading r = {p, w, &s, p->schema, .labels.schema = &r.schema};
 
@@ -255,6 +251,7 @@ static tally_status prepare(tally_text_split *p, tally_source *s,
     TALLY_TRY(tally_input_prepare(
         &p->input, (tally_store_input){"labeled texts 2", hash_settings(p),
                                        .bytes = 2 * p->input.bytes, .build = build,
+                                       .workspace_bytes = sizeof(workspace),
                                        .close_workspace = close_workspace, .context = p,
                                        .file = tally_input_file}));
     return tally_text_split_merge(p, s, schema, learns);

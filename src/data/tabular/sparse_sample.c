@@ -18,7 +18,7 @@ static size_t count_sampled(uint64_t row, uint64_t rows)
     return tally_divide_up(row * tally_min(SAMPLE_ROWS, rows), rows);
 }
 
-static tally_status sample_unit(void *context, size_t unit, void **workspace,
+static tally_status sample_unit(void *context, size_t unit, void *workspace,
                                 tally_unit_writer *to)
 {
     const tally_sparse_split *train = *(const tally_sparse_split **)context;

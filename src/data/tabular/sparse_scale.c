@@ -78,7 +78,7 @@ static void add_feature(tally_strbuf *summary, const feature *f, bool standardiz
         tally_strbuf_add(summary, &largest, sizeof largest);
 }
 
-static tally_status measure(void *context, size_t unit, void **workspace,
+static tally_status measure(void *context, size_t unit, void *workspace,
                             tally_unit_writer *to)
 {
     const measuring *m = context;

@@ -88,7 +88,7 @@ static tally_status parse_range(const tally_sparse_split *p,
     }
 }
 
-static tally_status build(void *context, size_t unit, void **workspace,
+static tally_status build(void *context, size_t unit, void *workspace,
                           tally_unit_writer *to)
 {
     const tally_sparse_split *p = context;

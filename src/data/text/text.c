@@ -58,7 +58,7 @@ typedef struct summary {
     uint64_t hash, classes;
 } summary;
 
-static tally_status build_whole(void *context, size_t unit, void **workspace,
+static tally_status build_whole(void *context, size_t unit, void *workspace,
                                 tally_unit_writer *to)
 {
     const text *t = context;

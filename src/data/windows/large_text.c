@@ -105,21 +105,18 @@ static tally_status read_part(const tally_text_part *p, uint64_t first, uint64_t
 
 static void close_encoder(void *encoder)
 {
-    if (encoder) tally_encoder_close(encoder);
-    free(encoder);
+    tally_encoder_close(encoder);
 }
 
-static tally_status build(void *context, size_t unit, void **kept,
-                          tally_unit_writer *to)
+static tally_status build(void *context, size_t unit, void *kept, tally_unit_writer *to)
 {
     const tally_text_part *p = context;
     const tally_file_range *range = tally_input_range(&p->windows->input, unit);
-    tally_encoder *encoder = *kept = *kept ? *kept : calloc(1, sizeof *encoder);
+    tally_encoder *encoder = kept;
     TALLY_SCOPED_STRBUF buffer = {0};
     TALLY_SCOPED_CORPUS c = {0};
     tally_passage text = {0};
 
-    if (!encoder) return TALLY_FAIL(MEMORY, "no memory for a tokenizer");
     encoder->tokens = p->tokens;
     TALLY_TRY(read_part(p, range->first, range->end, &buffer, &text));
     TALLY_TRY(tally_corpus_append(&c, encoder, p->windows->input.file->path, text,
@@ -159,7 +156,7 @@ static void unpack_characters(tally_passage from, tally_strbuf *texts)
                          sizeof from);
 }
 
-static tally_status list_characters(void *context, size_t unit, void **kept,
+static tally_status list_characters(void *context, size_t unit, void *kept,
                                     tally_unit_writer *to)
 {
     const tally_text_part *p = context;
@@ -269,6 +266,7 @@ tally_status tally_large_text_prepare(tally_large_text *t, tally_source *s,
                 "text 2",
                 tally_hash_texts(settings + first[i], &t->of[i].encoding.name, 1),
                 .bytes = of[i].input.bytes, .build = build,
+                .workspace_bytes = sizeof(tally_encoder),
                 .close_workspace = close_encoder, .context = &t->of[i]}));
     return TALLY_OK;
 }

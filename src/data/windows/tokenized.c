@@ -154,7 +154,7 @@ static tally_status write_tokens(const split_files *p, const tally_unit *file,
     return TALLY_OK;
 }
 
-static tally_status build(void *context, size_t unit, void **workspace,
+static tally_status build(void *context, size_t unit, void *workspace,
                           tally_unit_writer *to)
 {
     const split_files *p = context;

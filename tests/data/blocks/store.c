@@ -31,7 +31,7 @@ static size_t first_bad = UNITS;
 static uint64_t first_value;
 
 /* Row i holds first_value + i. */
-static tally_status build(void *context, size_t unit, void **workspace,
+static tally_status build(void *context, size_t unit, void *workspace,
                           tally_unit_writer *w)
 {
     uint64_t values[ROWS];

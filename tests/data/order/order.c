@@ -18,7 +18,7 @@ typedef struct fixture {
     tally_order order;
 } fixture;
 
-static tally_status build(void *context, size_t unit, void **workspace,
+static tally_status build(void *context, size_t unit, void *workspace,
                           tally_unit_writer *w)
 {
     (void)context, (void)workspace;

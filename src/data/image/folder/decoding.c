@@ -45,7 +45,7 @@ static tally_status decode_file(const tally_image_list *l, size_t i,
         w, state, state == TALLY_IMAGE_DAMAGED ? tally_error_sentence() : NULL);
 }
 
-static tally_status build(void *context, size_t unit, void **workspace,
+static tally_status build(void *context, size_t unit, void *workspace,
                           tally_unit_writer *out)
 {
     const decoding *d = context;

@@ -208,17 +208,15 @@ static tally_status decode_sample(const tally_shard_reader *r, tally_image_write
     return TALLY_OK;
 }
 
-static tally_status build(void *context, size_t unit, void **workspace,
+static tally_status build(void *context, size_t unit, void *workspace,
                           tally_unit_writer *out)
 {
     const decoding *d = context;
     const tally_span shards = d->shards[unit];
     TALLY_SCOPED_IMAGE_WRITER w = {0};
 
-    if (!*workspace) *workspace = calloc(1, sizeof(tally_shard_reader));
-    tally_shard_reader *r = *workspace;
+    tally_shard_reader *r = workspace;
 
-    if (!r) return TALLY_FAIL(MEMORY, "no memory to read a shard");
     r->label_name = d->label_name;
     TALLY_TRY(tally_image_writer_open(&w, d->cache, out));
     for (uint64_t i = 0; i < shards.count; i++) {
@@ -246,7 +244,6 @@ static bool find_file(void *context, size_t unit, size_t i, char *path)
 static void close_workspace(void *reader)
 {
     tally_shard_reader_close(reader);
-    free(reader);
 }
 
 /* ---- the list ---- */
@@ -371,6 +368,7 @@ tally_status tally_image_shards_decode(tally_image_cache *c, tally_image_list *l
                                      .units = units,
                                      .count = find_units(p, units, shards),
                                      .build = build,
+                                     .workspace_bytes = sizeof(tally_shard_reader),
                                      .close_workspace = close_workspace,
                                      .context = d,
                                      .file = find_file};

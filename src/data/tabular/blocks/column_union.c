@@ -27,8 +27,7 @@ typedef struct survey {
 
 static void close_reader(void *workspace)
 {
-    if (workspace) tally_row_reader_close(workspace);
-    free(workspace);
+    tally_row_reader_close(workspace);
 }
 
 static tally_status add_json(tally_strbuf *out, const json_t *json)
@@ -50,18 +49,17 @@ static bool is_of(const json_t *part, format f)
     return json_integer_value(json_array_get(part, 1)) == f;
 }
 
-static tally_status list_unit(void *context, size_t unit, void **workspace,
+static tally_status list_unit(void *context, size_t unit, void *workspace,
                               tally_unit_writer *w)
 {
     const survey *s = context;
     const tally_file_range *range = tally_input_range(&s->input, unit);
-    tally_row_reader *r = *workspace = *workspace ? *workspace : calloc(1, sizeof *r);
+    tally_row_reader *r = workspace;
     json_auto_t *summary = json_pack("[{}, []]");
     json_t *widest = json_array_get(summary, 0), *parts = json_array_get(summary, 1);
     const json_t *previous = NULL;
     uint64_t header = 0;
 
-    if (!r) return TALLY_FAIL(MEMORY, "no memory to read a table");
     r->request = s->request;
     for (size_t i = 0; i < range->files.count; i++) {
         json_auto_t *names = json_object();
@@ -98,6 +96,7 @@ static tally_status list_parts(survey *s, uint64_t settings)
                              settings,
                              .bytes = bytes,
                              .build = list_unit,
+                             .workspace_bytes = sizeof(tally_row_reader),
                              .close_workspace = close_reader,
                              .context = s,
                              .file = tally_input_file};

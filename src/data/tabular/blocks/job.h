@@ -116,9 +116,8 @@ void tally_column_plan_profile(const tally_column_plan *c, tally_profile *p);
 
 /* ---- build.c: the callbacks of the store, whose context is the job ---- */
 
-tally_status tally_table_build(void *context, size_t unit, void **workspace,
+tally_status tally_table_build(void *context, size_t unit, void *workspace,
                                tally_unit_writer *w);
-void tally_table_close_workspace(void *workspace);
 
 /* ---- sample.c ---- */
 

@@ -52,7 +52,7 @@ static tally_status copy_unit(const sampler *s, size_t unit, tally_strbuf *to)
     return TALLY_OK;
 }
 
-static tally_status build(void *context, size_t unit, void **workspace,
+static tally_status build(void *context, size_t unit, void *workspace,
                           tally_unit_writer *w)
 {
     (void)workspace;

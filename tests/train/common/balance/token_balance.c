@@ -14,7 +14,7 @@ static const tally_source_ops ops = {
 };
 
 /* Their lengths are exponential, as those of chats roughly are. */
-static tally_status write_texts(void *context, size_t unit, void **workspace,
+static tally_status write_texts(void *context, size_t unit, void *workspace,
                                 tally_unit_writer *to)
 {
     static const uint32_t tokens[2048];
