@@ -31,6 +31,7 @@ tally_status tally_input_open(tally_input *in, const tally_file_list *files)
     *in = (tally_input){files, calloc(files->count + 1, sizeof *in->file)};
     if (!in->file) return TALLY_FAIL(MEMORY, "no memory for %zu files", files->count);
     for (size_t i = 0; i < files->count; i++) {
+        in->file[i].path = files->path[i];
         if (strcmp(files->path[i], "-") == 0)
             in->is_transient = true;
         else
@@ -107,8 +108,8 @@ tally_status tally_input_divide(tally_input *in, const tally_row_request *q,
 static tally_unit unit_of(const tally_input *in, const tally_file_range *r)
 {
     const tally_unit *file = &in->file[r->files.first];
-    tally_unit unit = {r->files.count == 1 ? file->path : NULL, r->first, r->bytes,
-                       file->stamp};
+    tally_unit unit = {r->files.count == 1 && !in->is_transient ? file->path : NULL,
+                       r->first, r->bytes, file->stamp};
 
     for (size_t i = 1; i < r->files.count; i++)
         unit.stamp = combine(unit.stamp, file[i].stamp);

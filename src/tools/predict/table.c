@@ -154,9 +154,8 @@ static tally_status add_other_columns(predict_input *r)
     q.label = NULL;
     TALLY_TRY(tally_input_open(&in, &r->files));
     TALLY_TRY(tally_column_union_find(
-        &r->files, in.file, q,
-        tally_hash_texts(0, (const char *[]){schema, q.encoding.name}, 2), &t->columns,
-        NULL));
+        &in, q, tally_hash_texts(0, (const char *[]){schema, q.encoding.name}, 2),
+        &t->columns, NULL));
     return open_part(r, 0);
 }
 

@@ -336,24 +336,16 @@ static void close_survey(survey *s)
     json_decref(s->widest);
 }
 
-tally_status tally_column_union_find(const tally_file_list *l, tally_unit *file,
-                                     tally_row_request q, uint64_t settings,
-                                     json_t **names, json_t *typed)
+tally_status tally_column_union_find(const tally_input *in, tally_row_request q,
+                                     uint64_t settings, json_t **names, json_t *typed)
 {
-    __attribute__((cleanup(close_survey))) survey s = {
-        {l, file},
-        q, .parts = json_array(), .widest = json_object()
-    };
+    __attribute__((cleanup(close_survey)))
+    survey s = {*in, q, .parts = json_array(), .widest = json_object()};
     TALLY_SCOPED_STRBUF label = {0};
 
-    for (size_t i = 0; i < l->count; i++) {
-        s.input.bytes += file[i].bytes;
-        s.input.stamp =
-            XXH3_64bits_withSeed(&file[i].stamp, sizeof file->stamp, s.input.stamp);
-    }
-    s.request.partitions = s.request.extra_partitions = l->partitions;
-    s.division = (tally_division){file, l->count, tally_unit_bytes(s.input.bytes), true,
-                                  &s.request};
+    s.request.partitions = s.request.extra_partitions = in->files->partitions;
+    s.division =
+        (tally_division){in->file, in->files->count, in->unit_bytes, true, &s.request};
     TALLY_TRY(list_parts(&s, settings));
     for (size_t i = 0; typed && i < json_array_size(s.parts); i++) {
         const json_t *part = json_array_get(s.parts, i);

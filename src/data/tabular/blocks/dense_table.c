@@ -65,18 +65,10 @@ static tally_status hash_options(tally_dense_table *t, const tally_about *about)
 static tally_status stamp_files(tally_dense_table *t, tally_split split)
 {
     const tally_file_list *l = tally_dense_table_files(t, split);
-    tally_unit *file = tally_arena_allocate(&t->memory, l->count + 1, sizeof *file);
 
-    TALLY_TRY(tally_arena_check(&t->memory, "a list of %zu files", l->count));
-    t->file[split] = file;
-    for (size_t i = 0; i < l->count; i++) {
-        file[i].path = l->path[i];
-        if (strcmp(l->path[i], "-") == 0)
-            t->has_pipe = true;
-        else
-            TALLY_TRY(tally_unit_of_file(&file[i], l->path[i]));
-        t->bytes += file[i].bytes;
-    }
+    TALLY_TRY(tally_input_open(&t->input[split], l));
+    t->has_pipe |= t->input[split].is_transient;
+    t->bytes += t->input[split].bytes;
     t->settings =
         XXH3_64bits_withSeed(l->partitions, strlen(l->partitions), t->settings);
     return TALLY_OK;
@@ -104,13 +96,13 @@ tally_status tally_dense_table_find(tally_dense_table *t, const tally_source *s)
                   : tally_example_files_find(&t->files, paths));
     for (tally_split i = TALLY_TRAIN; i <= TALLY_TEST; i++)
         TALLY_TRY(stamp_files(t, i));
-    return TALLY_OK;
+    return tally_arena_check(&t->memory, "a schema");
 }
 
 bool tally_dense_table_is_large(const tally_dense_table *t)
 {
     return !t->has_pipe &&
-           t->bytes * tally_table_expansion(t->file[TALLY_TRAIN]->path) >=
+           t->bytes * tally_table_expansion(t->input[TALLY_TRAIN].file->path) >=
                t->large_bytes;
 }
 

@@ -20,16 +20,9 @@ uint64_t tally_table_head_bytes(const tally_schema *schema)
 const tally_unit *tally_table_job_file(const tally_table_job *j,
                                        const tally_file_range *r)
 {
-    return &j->table->file[r->kind == TALLY_TEST_ARRAYS ? TALLY_TRAIN : j->split]
-                          [r->files.first];
-}
+    const tally_split split = r->kind == TALLY_TEST_ARRAYS ? TALLY_TRAIN : j->split;
 
-char *const *tally_table_job_paths(const tally_table_job *j, const tally_file_range *r)
-{
-    return tally_dense_table_files(j->table, r->kind == TALLY_TEST_ARRAYS ? TALLY_TRAIN
-                                                                          : j->split)
-               ->path +
-           r->files.first;
+    return &j->table->input[split].file[r->files.first];
 }
 
 static uint64_t hash_files(const tally_table_job *j, uint64_t seed)
@@ -37,11 +30,9 @@ static uint64_t hash_files(const tally_table_job *j, uint64_t seed)
     const tally_dense_table *t = j->table;
     const tally_split split =
         tally_dense_table_files(t, j->split)->count ? j->split : TALLY_TRAIN;
-    uint64_t hash = XXH3_64bits_withSeed(&seed, sizeof seed, t->settings + j->split);
+    const uint64_t fields[] = {seed, t->input[split].stamp};
 
-    for (size_t i = 0; i < tally_dense_table_files(t, split)->count; i++)
-        hash = XXH3_64bits_withSeed(&t->file[split][i].stamp, sizeof hash, hash);
-    return hash;
+    return XXH3_64bits_withSeed(fields, sizeof fields, t->settings + j->split);
 }
 
 uint64_t tally_table_job_key(const tally_table_job *j, uint64_t seed)
@@ -54,7 +45,7 @@ uint64_t tally_table_job_key(const tally_table_job *j, uint64_t seed)
 static tally_status add_test_arrays(const tally_dense_table *t, tally_strbuf *out)
 {
     for (size_t i = 0; i < t->files.of[TALLY_TRAIN].count; i++) {
-        const tally_unit *file = &t->file[TALLY_TRAIN][i];
+        const tally_unit *file = &t->input[TALLY_TRAIN].file[i];
         const tally_file_range r = {
             TALLY_TEST_ARRAYS, {i, 1},
              .bytes = file->bytes
@@ -83,7 +74,7 @@ static tally_status compute(void *context, tally_strbuf *out)
     const bool is_unlabeled = tally_dense_table_is_unlabeled(t, j->split, &t->schema);
     const tally_row_request request = tally_csv_request(t->options, &t->schema);
     const uint64_t min_bytes = HEAD_BYTES + UNIT_BYTES_PER_COLUMN * t->schema.count;
-    const tally_division d = {t->file[j->split],
+    const tally_division d = {t->input[j->split].file,
                               files,
                               tally_max(j->unit_bytes, min_bytes),
                               j->groups_files,

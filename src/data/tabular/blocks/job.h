@@ -94,9 +94,6 @@ tally_status tally_table_job_divide(tally_table_job *j);
 const tally_unit *tally_table_job_file(const tally_table_job *j,
                                        const tally_file_range *r);
 
-/* The paths of its files. */
-char *const *tally_table_job_paths(const tally_table_job *j, const tally_file_range *r);
-
 /* The key under which a result about the files is cached; 0 for a small table. */
 uint64_t tally_table_job_key(const tally_table_job *j, uint64_t seed);
 
