@@ -82,10 +82,7 @@ json_t *tally_column_to_json(const tally_column *c);
 tally_status tally_column_parse(tally_column *c, const json_t *json);
 void tally_column_close(tally_column *c);
 
-/* Standardizes a regression target by its n > 0 training values. */
-void tally_target_measure(tally_column *c, const double *values, size_t n);
-
-/* The label of one of its values: see TALLY_TARGET_UNIT. */
+/* The label of a value of a regression target: see TALLY_TARGET_UNIT. */
 int32_t tally_target_label(const tally_column *c, double value);
 
 /* Features of a sample. */

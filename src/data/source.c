@@ -79,19 +79,24 @@ static tally_status open(tally_source *s, const tally_about *about, void *option
     s->options = options;
     tally_status status = s->ops->open(s);
     if (status) tally_source_close(s);
-    TALLY_TRY(status);
-    return TALLY_OK;
+    return status;
 }
 
-tally_status tally_source_open_as(tally_source *s, const char *spec, const char *schema)
+static tally_status open_spec(tally_source *s, const char *spec, const char *schema,
+                              bool lends)
 {
     const tally_about *about;
     void *options;
 
-    *s = (tally_source){0};
+    *s = (tally_source){.lends = lends};
     TALLY_TRY(tally_family_open(&tally_source_family, spec, &about, &options));
     s->schema = schema ? strdup(schema) : NULL;
     return open(s, about, options);
+}
+
+tally_status tally_source_open_as(tally_source *s, const char *spec, const char *schema)
+{
+    return open_spec(s, spec, schema, false);
 }
 
 tally_status tally_source_answer(tally_source *s, const tally_about *about,
@@ -103,8 +108,7 @@ tally_status tally_source_answer(tally_source *s, const tally_about *about,
 
 tally_status tally_source_open(tally_source *s, const char *spec)
 {
-    TALLY_TRY(tally_source_open_as(s, spec, NULL));
-    return TALLY_OK;
+    return tally_source_open_as(s, spec, NULL);
 }
 
 /* ---- once a machine ---- */
@@ -139,17 +143,10 @@ static char *lend(const tally_source *s, const char *spec)
 tally_status tally_source_open_lending(tally_source *s, const char *spec,
                                        const char *schema, char **loan)
 {
-    const tally_about *about;
-    void *options;
+    const tally_status status = open_spec(s, spec, schema, tally_source_lends(spec));
 
-    *s = (tally_source){0};
-    *loan = NULL;
-    TALLY_TRY(tally_family_open(&tally_source_family, spec, &about, &options));
-    s->schema = schema ? strdup(schema) : NULL;
-    s->lends = tally_source_lends(spec);
-    TALLY_TRY(open(s, about, options));
-    if (s->lends) *loan = lend(s, spec);
-    return TALLY_OK;
+    *loan = !status && s->lends ? lend(s, spec) : NULL;
+    return status;
 }
 
 static tally_status borrow(tally_source *s, const char *spec, const json_t *json)

@@ -53,7 +53,7 @@ static void check_samples(const tally_frame *f, const tally_schema *schema)
 
     assert(x);
     for (size_t i = 0; i < f->count; i++) {
-        tally_frame_sample(f, schema, i, x, &label);
+        tally_frame_convert(f, schema, f->cell + i * f->width, x, &label);
         for (size_t k = 0; k < features; k++)
             assert(isfinite(x[k]));
     }

@@ -251,7 +251,7 @@ tally_status tally_cache_reserve(const tally_cache *c, uint64_t bytes)
 /* When another file finds no space, the cache drops its older half, then all that the run does not use,
  * and then the run's own files.  The write is repeated after each. */
 
-static bool remove_file(const tally_cache *c, uint64_t key)
+bool tally_cache_remove(const tally_cache *c, uint64_t key)
 {
     char path[TALLY_PATH_MOST];
 
@@ -272,7 +272,7 @@ static bool evict_older_half(const tally_cache *c)
     for (size_t i = 0; i < count; i++)
         total += e[i].bytes;
     for (size_t i = 0; i < count && 2 * freed <= total; freed += e[i++].bytes)
-        has_freed |= remove_file(c, e[i].key);
+        has_freed |= tally_cache_remove(c, e[i].key);
     return has_freed;
 }
 
@@ -494,9 +494,4 @@ bool tally_cache_has(const tally_cache *c, uint64_t key)
     char path[TALLY_PATH_MOST];
 
     return path_of(c, key, path) && tally_file_exists(path);
-}
-
-void tally_cache_remove(const tally_cache *c, uint64_t key)
-{
-    remove_file(c, key);
 }

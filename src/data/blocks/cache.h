@@ -73,6 +73,6 @@ bool tally_cache_load(const tally_cache *c, uint64_t key, tally_strbuf *record,
                       int *descriptor);
 
 bool tally_cache_has(const tally_cache *c, uint64_t key);
-void tally_cache_remove(const tally_cache *c, uint64_t key);
+bool tally_cache_remove(const tally_cache *c, uint64_t key);
 
 #endif

@@ -81,17 +81,6 @@ static tally_status flush(tally_image_writer *w)
                                 &(tally_block_array){w->pixels, count * w->each}, 1);
 }
 
-tally_status tally_image_writer_add(tally_image_writer *w, tally_image_stats stats,
-                                    const char *text)
-{
-    stats.text = (uint32_t)w->text.n;
-    if (text) tally_strbuf_add(&w->text, text, strlen(text) + 1);
-    tally_strbuf_add(tally_unit_summary(w->out), &stats, sizeof stats);
-    tally_error_clear();
-    tally_progress_advance();
-    return ++w->count == w->capacity ? flush(w) : TALLY_OK;
-}
-
 tally_status tally_image_writer_add_decoded(tally_image_writer *w,
                                             tally_image_state state, const char *text)
 {
@@ -108,7 +97,12 @@ tally_status tally_image_writer_add_decoded(tally_image_writer *w,
     stats.state = (uint16_t)state;
     stats.original = good ? r->to.hash : 0;
     stats.has_16_bits = good && r->to.has_16_bits;
-    return tally_image_writer_add(w, stats, text);
+    stats.text = (uint32_t)w->text.n;
+    if (text) tally_strbuf_add(&w->text, text, strlen(text) + 1);
+    tally_strbuf_add(tally_unit_summary(w->out), &stats, sizeof stats);
+    tally_error_clear();
+    tally_progress_advance();
+    return ++w->count == w->capacity ? flush(w) : TALLY_OK;
 }
 
 tally_status tally_image_writer_finish(tally_image_writer *w)

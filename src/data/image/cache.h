@@ -76,8 +76,6 @@ tally_status tally_image_writer_open(tally_image_writer *w, const tally_image_ca
 
 /* Where the next image belongs, before it is added.  text may be NULL. */
 uint8_t *tally_image_writer_pixels(const tally_image_writer *w);
-tally_status tally_image_writer_add(tally_image_writer *w, tally_image_stats stats,
-                                    const char *text);
 tally_status tally_image_writer_add_decoded(tally_image_writer *w,
                                             tally_image_state state, const char *text);
 

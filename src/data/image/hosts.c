@@ -5,7 +5,6 @@
 #include "base/allocation.h"
 #include "data/blocks/hosts.h"
 #include "data/compare.h"
-#include "data/units/moments.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -64,14 +63,5 @@ tally_status tally_hosts_join_classes(tally_image_schema *schema)
     TALLY_TRY(tally_hosts_gather("image classes", TALLY_OK, &own, &all));
     for (size_t h = 0; h < all.count; h++)
         TALLY_TRY(add_classes(schema, all.of[h]));
-    return TALLY_OK;
-}
-
-tally_status tally_hosts_measure_target(tally_column *c, const double *values, size_t n)
-{
-    tally_mean_variance m = tally_mean_variance_of(values, n);
-
-    TALLY_TRY(tally_mean_variance_of_hosts(&m));
-    tally_target_standardize(c, m);
     return TALLY_OK;
 }

@@ -14,8 +14,4 @@ tally_status tally_hosts_sum(uint64_t *v, uint64_t *before, size_t n);
 /* The schema's class names <- those of all hosts, sorted. */
 tally_status tally_hosts_join_classes(tally_image_schema *schema);
 
-/* tally_target_measure of the values of all hosts. */
-tally_status tally_hosts_measure_target(tally_column *c, const double *values,
-                                        size_t n);
-
 #endif

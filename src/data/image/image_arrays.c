@@ -14,6 +14,7 @@
 #include "data/note.h"
 #include "data/source.h"
 #include "data/tabular/matrix.h"
+#include "data/units/moments.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -282,7 +283,7 @@ static tally_status read_targets(image_arrays *p, array_split *a)
     if (!p->schema.classes) {
         *target = (tally_column){.name = strdup("y"), .kind = TALLY_NUMBER, .by = 1};
         if (!target->name) return TALLY_FAIL(MEMORY, "no memory for a name");
-        tally_target_measure(target, y, m->rows);
+        tally_target_standardize(target, tally_mean_variance_of(y, m->rows));
         p->schema.classes = 1;
     }
     for (size_t i = 0; i < m->rows; i++)

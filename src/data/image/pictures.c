@@ -22,6 +22,7 @@
 #include "data/source.h"
 #include "data/tabular/label_checks.h"
 #include "data/units/input.h"
+#include "data/units/moments.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -371,9 +372,13 @@ static tally_status standardize_targets(image_source *p, bool known)
 {
     tally_image_splits *s = &p->splits;
 
-    if (!known)
-        TALLY_TRY(tally_hosts_measure_target(
-            &p->schema.target, s->targets[TALLY_TRAIN].at, s->of[TALLY_TRAIN].count));
+    if (!known) {
+        tally_mean_variance m = tally_mean_variance_of(s->targets[TALLY_TRAIN].at,
+                                                       s->of[TALLY_TRAIN].count);
+
+        TALLY_TRY(tally_mean_variance_of_hosts(&m));
+        tally_target_standardize(&p->schema.target, m);
+    }
     for (size_t k = 0; k < 3; k++) {
         for (size_t i = 0; i < s->targets[k].n / sizeof(double); i++)
             s->of[k].label[i] = tally_target_label(

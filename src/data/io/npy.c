@@ -37,11 +37,14 @@ static void skip_blanks(reader *r)
         r->at++;
 }
 
-static bool take(reader *r, char c)
+static bool take(reader *r, const char *word)
 {
+    size_t length = strlen(word);
+
     skip_blanks(r);
-    if (r->at == r->end || *r->at != c) return false;
-    r->at++;
+    if ((size_t)(r->end - r->at) < length || memcmp(r->at, word, length) != 0)
+        return false;
+    r->at += length;
     return true;
 }
 
@@ -73,21 +76,10 @@ static tally_status read_string(reader *r, const char **text, size_t *length)
     return TALLY_OK;
 }
 
-static bool take_word(reader *r, const char *word)
-{
-    size_t length = strlen(word);
-
-    skip_blanks(r);
-    if ((size_t)(r->end - r->at) < length || memcmp(r->at, word, length) != 0)
-        return false;
-    r->at += length;
-    return true;
-}
-
 static tally_status read_order(reader *r, tally_npy *a)
 {
-    a->column_major = take_word(r, "True");
-    if (!a->column_major && !take_word(r, "False")) return expected(r, "True or False");
+    a->column_major = take(r, "True");
+    if (!a->column_major && !take(r, "False")) return expected(r, "True or False");
     return TALLY_OK;
 }
 
@@ -111,15 +103,15 @@ static tally_status read_shape(reader *r, tally_npy *a)
 {
     bool comma = true;
 
-    if (!take(r, '(')) return expected(r, "a shape in parentheses");
-    while (!take(r, ')')) {
+    if (!take(r, "(")) return expected(r, "a shape in parentheses");
+    while (!take(r, ")")) {
         if (!comma) return expected(r, "a comma between dimensions");
         if (a->dimensions == TALLY_NPY_DIMENSIONS_MOST)
             return TALLY_FAIL(FORMAT, "%s has more than %d dimensions", r->name,
                               TALLY_NPY_DIMENSIONS_MOST);
         TALLY_TRY(read_dimension(r, &a->shape[a->dimensions]));
         a->dimensions++;
-        comma = take(r, ',');
+        comma = take(r, ",");
     }
     if (a->dimensions == 1 && !comma) return expected(r, "a comma as in (3,)");
     return TALLY_OK;
@@ -202,18 +194,12 @@ static tally_status read_key(reader *r, int *key)
                       r->name, (int)(length < 32 ? length : 32), text);
 }
 
-static tally_status read_value(reader *r, int key, tally_npy *a)
-{
-    if (key == TYPE) return read_type(r, a);
-    return key == ORDER ? read_order(r, a) : read_shape(r, a);
-}
-
 static tally_status read_literal(reader *r, tally_npy *a)
 {
     bool seen[KEYS] = {false}, comma = true;
 
-    if (!take(r, '{')) return expected(r, "{");
-    while (!take(r, '}')) {
+    if (!take(r, "{")) return expected(r, "{");
+    while (!take(r, "}")) {
         int key;
 
         if (!comma) return expected(r, "a comma between keys");
@@ -222,9 +208,11 @@ static tally_status read_literal(reader *r, tally_npy *a)
             return TALLY_FAIL(FORMAT, "%s: the header of the array has %s twice",
                               r->name, keys[key]);
         seen[key] = true;
-        if (!take(r, ':')) return expected(r, "a colon after the key");
-        TALLY_TRY(read_value(r, key, a));
-        comma = take(r, ',');
+        if (!take(r, ":")) return expected(r, "a colon after the key");
+        TALLY_TRY((key == TYPE    ? read_type
+                   : key == ORDER ? read_order
+                                  : read_shape)(r, a));
+        comma = take(r, ",");
     }
     for (int key = 0; key < KEYS; key++)
         if (!seen[key])
@@ -250,9 +238,8 @@ static tally_status find_header(const char *name, const uint8_t *b, size_t count
                           "%s is an array of version %u.%u, expected 1.0, 2.0 or 3.0",
                           name, b[6], b[7]);
     *first = b[6] == 1 ? VERSION + 2 : VERSION + 4;
-    *length = 0;
-    for (size_t i = *first; i-- > VERSION;)
-        *length = *length << 8 | (i < count ? b[i] : 0);
+    *length =
+        count < *first ? 0 : tally_unsigned_at(b + VERSION, *first - VERSION, true);
     if (count < *first || *length > count - *first)
         return TALLY_FAIL(FORMAT, "%s ends at byte %zu, inside its header", name,
                           count);
@@ -295,8 +282,7 @@ static tally_status parse(tally_npy *a, const char *name, const uint8_t *bytes,
                           "%s has %zu bytes of values, its type and shape require %zu",
                           name, left, a->count * a->size);
     a->values = bytes + first + length;
-    TALLY_TRY(check_booleans(a));
-    return TALLY_OK;
+    return check_booleans(a);
 }
 
 tally_status tally_npy_parse(tally_npy *a, const char *name, const uint8_t *bytes,

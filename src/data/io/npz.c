@@ -27,6 +27,13 @@ enum { DEFLATE_RATIO_MOST = 1032 };
 
 /* ---- one member ---- */
 
+static const tally_npz_member *member_of(const tally_npz *z, const char *key)
+{
+    for (size_t i = 0; i < z->count; i++)
+        if (strcmp(z->members[i].key, key) == 0) return &z->members[i];
+    return NULL;
+}
+
 /* Whether the name is a key and ".npy". */
 static bool is_key(const char *name)
 {
@@ -112,6 +119,8 @@ static tally_status read_member(tally_npz *z, zip_t *archive, uint64_t i,
     *total += entry.size;
     z->count++;
     TALLY_TRY(name_member(z, m, entry.name));
+    if (member_of(z, m->key) != m)
+        return TALLY_FAIL(FORMAT, "%s occurs twice", m->name);
     m->count = (size_t)entry.size;
     m->bytes = tally_allocate(m->count + 1, 1);
     if (!m->bytes)
@@ -122,26 +131,10 @@ static tally_status read_member(tally_npz *z, zip_t *archive, uint64_t i,
                           zip_strerror(archive));
     tally_status status = read_bytes(m, file);
     zip_fclose(file);
-    TALLY_TRY(status);
-    return TALLY_OK;
+    return status;
 }
 
 /* ---- the archive ---- */
-
-static const tally_npz_member *member_of(const tally_npz *z, const char *key)
-{
-    for (size_t i = 0; i < z->count; i++)
-        if (strcmp(z->members[i].key, key) == 0) return &z->members[i];
-    return NULL;
-}
-
-static tally_status check_keys(const tally_npz *z)
-{
-    for (size_t i = 0; i < z->count; i++)
-        if (member_of(z, z->members[i].key) != &z->members[i])
-            return TALLY_FAIL(FORMAT, "%s occurs twice", z->members[i].name);
-    return TALLY_OK;
-}
 
 static tally_status read_members(tally_npz *z, zip_t *archive)
 {
@@ -155,7 +148,6 @@ static tally_status read_members(tally_npz *z, zip_t *archive)
                           (long long)entries);
     for (uint64_t i = 0; i < (uint64_t)entries; i++)
         TALLY_TRY(read_member(z, archive, i, &total));
-    TALLY_TRY(check_keys(z));
     return TALLY_OK;
 }
 

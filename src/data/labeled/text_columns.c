@@ -304,10 +304,11 @@ void tally_text_columns_describe(const size_t at[3], const tally_dialect *t,
     }
 }
 
-static tally_status open_rows(tally_row_reader *r, const char *path,
-                              const tally_file_range *range,
-                              const tally_labeled_text *o, tally_text_schema *known,
-                              bool needs_labels, bool *has_rows)
+tally_status tally_text_range_open(tally_row_reader *r, const char *path,
+                                   const tally_file_range *range,
+                                   const tally_labeled_text *o,
+                                   tally_text_schema *known, bool needs_labels,
+                                   bool *has_rows)
 {
     const char *label = o->target ? o->target : o->label;
     tally_column columns[3];
@@ -342,13 +343,5 @@ tally_status tally_text_rows_open(tally_row_reader *r, const char *path,
                                   const tally_labeled_text *o, tally_text_schema *known,
                                   bool needs_labels)
 {
-    return open_rows(r, path, NULL, o, known, needs_labels, &(bool){false});
-}
-
-tally_status tally_text_range_open(tally_row_reader *r, const char *path,
-                                   const tally_file_range *range,
-                                   const tally_labeled_text *o,
-                                   tally_text_schema *known, bool *has_rows)
-{
-    return open_rows(r, path, range, o, known, true, has_rows);
+    return tally_text_range_open(r, path, NULL, o, known, needs_labels, &(bool){false});
 }

@@ -24,7 +24,8 @@ tally_status tally_text_rows_open(tally_row_reader *r, const char *path,
 tally_status tally_text_range_open(tally_row_reader *r, const char *path,
                                    const tally_file_range *range,
                                    const tally_labeled_text *o,
-                                   tally_text_schema *known, bool *has_rows);
+                                   tally_text_schema *known, bool needs_labels,
+                                   bool *has_rows);
 
 /* Classes that are still to be learned. */
 static inline tally_labels tally_text_classes_empty(const tally_labeled_text *o)

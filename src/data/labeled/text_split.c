@@ -132,7 +132,7 @@ static tally_status read_file(reading *r, size_t number, const tally_file_range 
     bool found;
 
     TALLY_TRY(tally_text_range_open(file, p->input.files->path[number], range,
-                                    p->options, &r->schema, &found));
+                                    p->options, &r->schema, true, &found));
     if (!found) return TALLY_OK;
     TALLY_TRY(tally_text_columns_find(at, d, p->options, &r->schema, true));
     if (p->is_training && !p->input.is_large && number == 0)

@@ -27,8 +27,9 @@ static tally_status fetch(const tally_source *s, tally_split split,
 
     (void)split;
     for (size_t i = 0; i < n; i++) {
-        tally_frame_sample(&t->frame, t->reader.values.schema, (size_t)rows[i],
-                           x + i * s->features, &label[i]);
+        tally_frame_convert(&t->frame, t->reader.values.schema,
+                            t->frame.cell + rows[i] * t->frame.width,
+                            x + i * s->features, &label[i]);
         label[i] = 0; /* unused */
     }
     return TALLY_OK;

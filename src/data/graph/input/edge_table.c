@@ -34,9 +34,9 @@ static const char *const usual_names[ROLES] = {
 typedef struct endpoint_check {
     size_t edges, ambiguous;
     size_t distinct[ROLES]; /* nodes; WEIGHT stands for all other columns */
-    uint8_t *roles_of;    /* owned; for each node, a bit for each role that names it */
-    bool has_period;      /* the columns from and to are attributes */
-    char name[ROLES][64]; /* as --data.endpoints takes them */
+    uint8_t *roles_of;      /* for each node, a bit for each role that names it */
+    bool has_period;        /* the columns from and to are attributes */
+    char name[ROLES][64];   /* as --data.endpoints takes them */
 } endpoint_check;
 
 typedef struct edge_reader {
@@ -56,11 +56,6 @@ typedef struct edge_reader {
 static void close_reader(edge_reader *r)
 {
     tally_dialect_close(&r->header);
-}
-
-static void close_check(endpoint_check *e)
-{
-    free(e->roles_of);
 }
 
 static uint32_t node_in(const edge_reader *r, size_t k)
@@ -537,8 +532,8 @@ tally_status graph_read_edges(graph_input *in, const char *path)
                                    .skips = in->options->unknown_nodes ==
                                             GRAPH_SKIP_UNKNOWN};
     TALLY_SCOPED_ROW_READER file = {0};
-    __attribute__((cleanup(close_check)))
-    endpoint_check check = {.roles_of = tally_allocate(in->graph->nodes, 1)};
+    TALLY_SCOPED uint8_t *roles_of = tally_allocate(in->graph->nodes, 1);
+    endpoint_check check = {.roles_of = roles_of};
 
     if (!check.roles_of)
         return TALLY_FAIL(MEMORY, "no memory for %zu nodes", in->graph->nodes);

@@ -307,6 +307,34 @@ static void round_moments(tally_moments *m)
     m->squares -= remainder(m->squares, 0x1p-30 * step_below(m->squares));
 }
 
+/* Sets from, by and empty. */
+static tally_status fit_column(tally_column *c, const tally_moments *r, int scale)
+{
+    bool constant = !(r->min < r->max);
+    double largest = fmax(fabs(r->min), fabs(r->max));
+
+    c->empty = r->mean;
+    c->from = 0;
+    c->by = 1;
+    if (c->date.order) {
+        c->empty = TALLY_DATE_MISSING;
+        tally_date_fit(&c->date, r->min, r->max, r->count);
+        return TALLY_OK;
+    }
+    if (scale == TALLY_TABLE_UNIT && largest > 0) c->by = largest;
+    if (scale == TALLY_TABLE_STANDARD || scale == TALLY_TABLE_AUTO) {
+        c->from = constant ? r->min : c->empty;
+        if (!constant) c->by = sqrt(r->squares / r->count);
+    }
+    /* Below 2^-500 the squared deviations lose precision or underflow. */
+    if (isfinite(c->from) && isfinite(c->empty) && isfinite(c->by) && c->by > 0x1p-500)
+        return TALLY_OK;
+    return TALLY_FAIL(OPTION,
+                      "column %s is too large or too small to be scaled; use "
+                      "--data.scale none, or list it in --data.ignore",
+                      c->name);
+}
+
 tally_status tally_number_summaries_fit(tally_column *c,
                                         const tally_number_summary *host, size_t hosts,
                                         int scale, bool has_target)
@@ -319,8 +347,7 @@ tally_status tally_number_summaries_fit(tally_column *c,
         scale == TALLY_TABLE_AUTO && !c->date.order && has_outliers(&m);
 
     round_moments(&m);
-    TALLY_TRY(tally_column_fit(
-        c, &(tally_column_range){m.mean, m.min, m.max, m.squares, m.count}, scale));
+    TALLY_TRY(fit_column(c, &m, scale));
     if (may_have_tails) fit_tails(c, &m, host, hosts, has_target);
     return TALLY_OK;
 }

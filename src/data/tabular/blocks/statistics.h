@@ -51,7 +51,7 @@ tally_number_summary tally_number_summary_of(const tally_moments *m, const doubl
  * quantiles.  Of a few values it also rounds the mean and the variance. */
 void tally_number_summary_round(tally_number_summary *s, bool is_date);
 
-/* Sets the scaling of c from the summaries of all hosts.  Fails as tally_column_fit. */
+/* Sets the scaling of c from the summaries of all hosts.  Returns TALLY_OPTION if c cannot be scaled. */
 tally_status tally_number_summaries_fit(tally_column *c,
                                         const tally_number_summary *host, size_t hosts,
                                         int scale, bool has_target);
