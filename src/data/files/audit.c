@@ -31,11 +31,6 @@ typedef struct findings {
     tally_name_list missing, repeated, unread, truncated;
 } findings;
 
-static const char *base_name(const char *path)
-{
-    return strrchr(path, '/') ? strrchr(path, '/') + 1 : path;
-}
-
 /* A message keeps the end of a long path. */
 static void add_path(tally_name_list *l, const char *path, const char *remark)
 {
@@ -78,7 +73,7 @@ typedef struct part_number {
 static part_number find_number(const char *path)
 {
     part_number n = {path};
-    const char *name = base_name(path);
+    const char *name = basename(path);
     const size_t length = length_without_codec(name);
     const char *dot = memrchr(name, '.', length), *end = dot ? dot : name + length;
 
@@ -104,7 +99,7 @@ static bool have_same_prefix(const part_number *a, const part_number *b)
  * UUID, and those in partitions. */
 static bool is_counter(const part_number *first, const part_number *last, size_t count)
 {
-    const char *name = base_name(first->path), *at = first->path + first->at;
+    const char *name = basename(first->path), *at = first->path + first->at;
 
     for (const char *p = name; *p; p++)
         if (strspn(p, "0123456789abcdef-") >= UUID_LENGTH) return false;
@@ -121,7 +116,7 @@ static bool is_counter(const part_number *first, const part_number *last, size_t
  * each upload to the Hub names anew. */
 static bool ends_in_hash(const char *path)
 {
-    const char *dash = strrchr(base_name(path), '-');
+    const char *dash = strrchr(basename(path), '-');
 
     return dash && strspn(dash + 1, "0123456789abcdef") == HASH_LENGTH;
 }
@@ -133,7 +128,7 @@ static json_t *index_names(const tally_example_files *f)
 
     for (size_t split = 0; split < 3; split++)
         for (size_t i = 0; i < f->of[split].count; i++) {
-            const char *name = base_name(f->of[split].path[i]);
+            const char *name = basename(f->of[split].path[i]);
 
             json_object_set_new_nocheck(names, name,
                                         json_boolean(!json_object_get(names, name)));
@@ -158,7 +153,7 @@ static void add_gap(series *s, uint64_t from, uint64_t end)
          from++, tried++) {
         snprintf(path, sizeof path, "%.*s%0*" PRIu64 "%s", (int)n->at, n->path,
                  (int)n->width, from, n->path + n->at + n->width);
-        if (!tally_file_exists(path) && !json_object_get(s->names, base_name(path)))
+        if (!tally_file_exists(path) && !json_object_get(s->names, basename(path)))
             add_path(&s->missing, path, NULL);
     }
     if (from < end && s->missing.count >= TALLY_NAMES_KEPT)
@@ -170,7 +165,7 @@ static void check_series(const json_t *names, char *const *path, size_t count,
                          findings *found)
 {
     const part_number last = find_number(path[count - 1]);
-    series s = {json_is_true(json_object_get(names, base_name(*path))) ? names : NULL,
+    series s = {json_is_true(json_object_get(names, basename(*path))) ? names : NULL,
                 find_number(*path)};
     const uint64_t total = s.first.total;
     const bool counts = total || is_counter(&s.first, &last, count);
@@ -212,7 +207,7 @@ static void check_numbers(const json_t *names, const tally_file_list *l,
 /* The length of a path up to the first number of its name, or up to the end of that number. */
 static size_t prefix_length(const char *path, bool with_number)
 {
-    const char *name = base_name(path), *number = name + strcspn(name, digits);
+    const char *name = basename(path), *number = name + strcspn(name, digits);
 
     return (size_t)(number - path) + (with_number ? strspn(number, digits) : 0);
 }

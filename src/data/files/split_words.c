@@ -70,7 +70,7 @@ static bool names_split(const char *text, size_t n, bool whole_names)
 
 bool tally_split_word_is_inner(const char *path)
 {
-    const char *name = strrchr(path, '/') ? strrchr(path, '/') + 1 : path;
+    const char *name = basename(path);
     const char *first = name, *last = name + strcspn(name, ".");
 
     while (first < last && !isalpha((unsigned char)*first))

@@ -2,6 +2,7 @@
 
 #include "data/graph/csr.h"
 
+#include "base/allocation.h"
 #include "base/text.h"
 
 #include <math.h>
@@ -160,10 +161,9 @@ tally_status tally_csr_sort_rows(tally_csr *m, const char *name)
     for (size_t i = 0; i < m->rows; i++)
         if (m->first[i + 1] - m->first[i] > longest)
             longest = m->first[i + 1] - m->first[i];
-    entry *row = malloc((longest + 1) * sizeof *row);
+    TALLY_SCOPED entry *row = tally_allocate(longest + 1, sizeof *row);
     if (!row) return TALLY_FAIL(MEMORY, "no memory for a row of %zu values", longest);
-    tally_status status = TALLY_OK;
-    for (size_t i = 0; i < m->rows && !status; i++) {
+    for (size_t i = 0; i < m->rows; i++) {
         size_t first = m->first[i], n = m->first[i + 1] - first;
 
         for (size_t k = 0; k < n; k++)
@@ -176,13 +176,12 @@ tally_status tally_csr_sort_rows(tally_csr *m, const char *name)
             while (k < n && row[k].column == m->column[used])
                 m->value[used] += row[k++].value;
             if (!isfinite(m->value[used]))
-                status = TALLY_FAIL(FORMAT, "%s: the sum of a repeated entry overflows",
-                                    name);
+                return TALLY_FAIL(FORMAT, "%s: the sum of a repeated entry overflows",
+                                  name);
         }
     }
     m->first[m->rows] = used;
-    free(row);
-    return status;
+    return TALLY_OK;
 }
 
 tally_status tally_csr_read(tally_csr *m, const tally_npz *z, const char *prefix)

@@ -28,13 +28,6 @@ static int add_formats(struct archive *a)
     return archive_read_support_format_raw(a);
 }
 
-static bool is_hidden(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-
-    return *(slash ? slash + 1 : path) == '.';
-}
-
 /* *entry <- the next file, or NULL at the end; *path <- its name. */
 static tally_status next_file(const tally_unpacker *u, struct archive_entry **entry,
                               const char **path)
@@ -43,7 +36,7 @@ static tally_status next_file(const tally_unpacker *u, struct archive_entry **en
         TALLY_TRY(tally_archive_next(&u->archive, entry));
         if (!*entry) return tally_archive_finish(&u->archive);
         *path = tally_archive_member_name(*entry);
-        if (archive_entry_filetype(*entry) == AE_IFREG && !is_hidden(*path))
+        if (archive_entry_filetype(*entry) == AE_IFREG && *basename(*path) != '.')
             return TALLY_OK;
     }
 }

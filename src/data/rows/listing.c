@@ -263,7 +263,7 @@ bool tally_folder_has_parts(const char *path, const char *extensions)
 /* What Spark leaves beside its parts, such as _SUCCESS. */
 static bool is_bookkeeping(const char *path, const char *pattern)
 {
-    const char *slash = strrchr(path, '/'), *name = slash ? slash + 1 : path;
+    const char *name = basename(path);
 
     return (*name == '_' && !strchr(name, '.')) ||
            (strstr(path, "/_temporary/") && !strstr(pattern, "_temporary"));

@@ -13,10 +13,9 @@ enum { USABLE_MIN = 3, EARLY_CHECK = 100 };
 
 void tally_row_list_add(tally_name_list *l, const char *file, size_t line)
 {
-    const char *slash = strrchr(file, '/');
     char place[sizeof *l->name];
 
-    snprintf(place, sizeof place, "%.120s:%zu", slash ? slash + 1 : file, line);
+    snprintf(place, sizeof place, "%.120s:%zu", basename(file), line);
     tally_name_list_add(l, place, NULL);
 }
 

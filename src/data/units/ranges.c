@@ -12,12 +12,12 @@
 #include "data/units/ranges.h"
 
 #include "base/scalar.h"
+#include "data/io/file.h"
 #include "data/io/file_name.h"
 #include "data/tabular/matrix.h"
 #include "data/text/characters.h"
 #include "data/units/grouping.h"
 
-#include <stdio.h>
 #include <string.h>
 
 void tally_ranges_add_files(tally_strbuf *ranges, tally_file_range r,
@@ -86,11 +86,9 @@ static tally_status examine_table(const tally_division *d, tally_file_range *r)
 {
     const char *path = d->file[r->files.first].path;
     char head[TALLY_FILE_HEAD] = "";
-    FILE *file = fopen(path, "rbe");
-    const size_t n = file ? fread(head, 1, sizeof head, file) : 0;
+    const size_t n = tally_peek(path, 0, head, sizeof head);
     const tally_file_kind kind = tally_file_type_of(head, n).kind;
 
-    if (file) fclose(file);
     if (kind == TALLY_FILE_NUMPY && *head != 'P') {
         TALLY_SCOPED_STREAM s = {0};
         __attribute__((cleanup(tally_matrix_close))) tally_matrix a = {0};

@@ -142,7 +142,7 @@ static bool is_cifar_100(tally_passage head)
 
 static bool is_token_file(const char *path, bool is_named)
 {
-    const char *slash = strrchr(path, '/'), *name = slash ? slash + 1 : path;
+    const char *name = basename(path);
     char bytes[HEAD_BYTES];
     tally_passage head = {0};
     uint64_t size;

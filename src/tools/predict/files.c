@@ -71,8 +71,7 @@ uint64_t predict_input_fingerprint(const predict_input *r)
     uint64_t hash = r->source.hash;
 
     for (size_t i = 0; i < r->files.count; i++) {
-        const char *path = r->files.path[i],
-                   *name = strrchr(path, '/') ? strrchr(path, '/') + 1 : path;
+        const char *path = r->files.path[i], *name = basename(path);
 
         hash = XXH3_64bits_withSeed(name, strlen(name), hash);
         if (i % (r->files.count / r->parts) == 0) hash = sample_file(path, hash);

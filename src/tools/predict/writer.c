@@ -26,19 +26,15 @@ enum { ADDED_NAME_MAX = TALLY_WORD_MOST + 32 };
 
 /* ---- the buffer ---- */
 
-static tally_status add(predict_writer *w, const char *text, size_t n)
+static char *line_at(const predict_writer *w, size_t offset)
 {
-    TALLY_TRY(tally_array_reserve(&w->line, &w->capacity, w->used + n + 1, 1));
-    memcpy(w->line + w->used, text, n);
-    w->used += n;
-    w->line[w->used] = '\0';
-    return TALLY_OK;
+    return (char *)w->line.at + offset;
 }
 
-static tally_status put(predict_writer *w, const char *text, size_t n)
+static tally_status end_text(predict_writer *w)
 {
-    tally_strbuf_add(&w->output, text, n);
-    return tally_strbuf_status(&w->output);
+    tally_strbuf_add(&w->line, "", 1);
+    return tally_strbuf_status(&w->line);
 }
 
 tally_status predict_writer_write(predict_writer *w, const char *text, size_t n)
@@ -63,30 +59,18 @@ static bool is_literal_class(const char *text)
 }
 
 /* One field, followed by the separator.  literal: it needs no apostrophe. */
-static tally_status add_field(predict_writer *w, const char *text, bool literal)
+static void add_field(predict_writer *w, const char *text, bool literal)
 {
     const char separator = w->separator;
     const char first = text[strspn(text, " \t\r\n")];
     bool formula = first && strchr("=+-@", first) && !literal;
     bool quoted = strpbrk(text, "\"\r\n") || strchr(text, separator);
 
-    if (quoted) TALLY_TRY(add(w, "\"", 1));
-    if (formula) TALLY_TRY(add(w, "'", 1));
-    for (const char *p = text; *p; p++) {
-        if (*p == '"') TALLY_TRY(add(w, "\"", 1));
-        TALLY_TRY(add(w, p, 1));
-    }
-    if (quoted) TALLY_TRY(add(w, "\"", 1));
-    return add(w, &separator, 1);
-}
-
-/* A cell in UTF-8, owned by the caller. */
-static char *text_of(const tally_cell *c)
-{
-    tally_strbuf text = {0};
-
-    tally_cell_copy(c, &text);
-    return text.at;
+    if (quoted) tally_strbuf_add_text(&w->line, "\"");
+    if (formula) tally_strbuf_add_text(&w->line, "'");
+    tally_strbuf_add_replacing(&w->line, tally_passage_of(text), "\"", "\"\"");
+    if (quoted) tally_strbuf_add_text(&w->line, "\"");
+    tally_strbuf_add(&w->line, &separator, 1);
 }
 
 /* ---- names ---- */
@@ -134,20 +118,20 @@ static tally_status write_header(predict_writer *w)
 
     if (w->json || !w->form->name) return TALLY_OK;
     for (size_t k = 0; k < w->columns; k++)
-        TALLY_TRY(add_field(w, w->form->name[w->cell[k]], false));
+        add_field(w, w->form->name[w->cell[k]], false);
     name_prediction(w, name);
-    TALLY_TRY(add_field(w, name, false));
-    if (classifies(w))
-        TALLY_TRY(add_field(w, name_added(w, "", "probability", name), false));
+    add_field(w, name, false);
+    if (classifies(w)) add_field(w, name_added(w, "", "probability", name), false);
     for (size_t i = 0; w->all_classes && i < w->schema->target.words.count; i++) {
         tally_labels_name(&w->schema->target.words, i, class);
         name_added(w, "p_", class, name);
-        TALLY_TRY(add_field(w, name, false));
+        add_field(w, name, false);
     }
-    if (w->last_column) TALLY_TRY(add_field(w, w->last_column, false));
-    w->line[w->used - 1] = '\n';
-    TALLY_TRY(predict_writer_write(w, w->line, w->used));
-    w->used = 0;
+    if (w->last_column) add_field(w, w->last_column, false);
+    TALLY_TRY(tally_strbuf_status(&w->line));
+    *line_at(w, w->line.n - 1) = '\n';
+    TALLY_TRY(predict_writer_write(w, w->line.at, w->line.n));
+    w->line.n = 0;
     return TALLY_OK;
 }
 
@@ -203,22 +187,22 @@ static json_t *value_of(const predict_writer *w, const tally_cell *c, size_t k,
 static tally_status keep_object(predict_writer *w, const tally_records *cells)
 {
     json_auto_t *row = json_object();
+    TALLY_SCOPED_STRBUF text = {0};
     char name[32];
 
     for (size_t k = 0;
          k < w->form->columns + (w->last_column != NULL) && k < cells->count; k++) {
         if (is_item(w, k)) continue;
-        char *text = text_of(&cells->cell[k]);
-
-        json_object_set_new(row, name_of(w, k, name),
-                            value_of(w, &cells->cell[k], k, text ? text : ""));
-        free(text);
+        tally_cell_copy(&cells->cell[k], &text);
+        json_object_set_new(
+            row, name_of(w, k, name),
+            value_of(w, &cells->cell[k], k, tally_strbuf_text(&text).at));
     }
     TALLY_SCOPED char *line = json_dumps(row, JSON_COMPACT | JSON_REAL_PRECISION(15));
 
     if (!line) return TALLY_FAIL(MEMORY, "no memory for a row as JSON");
-    TALLY_TRY(add(w, line, strlen(line) - 1));
-    return add(w, "", 1);
+    tally_strbuf_add(&w->line, line, strlen(line) - 1);
+    return end_text(w);
 }
 
 /* Keeps an object of the input without its last brace, on one line.  Its own text has the
@@ -232,37 +216,40 @@ static tally_status keep_original(predict_writer *w, const tally_row_reader *row
         row->json && json_object_size(object) && !json_object_size(row->partitions);
     TALLY_SCOPED char *dumped = has_text ? NULL : json_dumps(object, JSON_COMPACT);
     const char *text = has_text ? row->json : dumped;
-    const size_t from = w->used;
+    const size_t from = w->line.n;
 
     if (!text) return TALLY_FAIL(MEMORY, "no memory for a row as JSON");
-    TALLY_TRY(add(w, text, strlen(text) - 1));
-    for (char *p = w->line + from; (p = strpbrk(p, "\r\n"));)
+    tally_strbuf_add(&w->line, text, strlen(text) - 1);
+    TALLY_TRY(tally_strbuf_status(&w->line));
+    for (char *p = line_at(w, from); (p = strpbrk(p, "\r\n"));)
         *p = ' ';
-    return add(w, "", 1);
+    return end_text(w);
 }
 
 static tally_status keep_cell(predict_writer *w, const tally_records *cells, size_t k)
 {
     const tally_cell empty = {""}, *c = k < cells->count ? &cells->cell[k] : &empty;
-    TALLY_SCOPED char *text = text_of(c);
+    TALLY_SCOPED_STRBUF text = {0};
 
-    return text ? add_field(w, text, is_literal(w, c, k, text))
-                : TALLY_FAIL(MEMORY, "no memory for a cell");
+    tally_cell_copy(c, &text);
+    TALLY_TRY(tally_strbuf_status(&text));
+    add_field(w, text.at, is_literal(w, c, k, text.at));
+    return tally_strbuf_status(&w->line);
 }
 
 tally_status predict_writer_keep(predict_writer *w, const tally_records *cells,
                                  const tally_row_reader *row, size_t *from)
 {
-    *from = w->used;
+    *from = w->line.n;
     if (w->json)
         return row && row->has_objects ? keep_original(w, row) : keep_object(w, cells);
     for (size_t i = 0; i < w->columns; i++)
         TALLY_TRY(keep_cell(w, cells, w->cell[i]));
-    TALLY_TRY(add(w, "", 1));
+    TALLY_TRY(end_text(w));
     if (!w->last_column) return TALLY_OK;
     TALLY_TRY(keep_cell(w, cells, w->columns));
-    w->line[w->used - 1] = '\n';
-    return add(w, "", 1);
+    *line_at(w, w->line.n - 1) = '\n';
+    return end_text(w);
 }
 
 /* The output p of the model as a probability, or as a target in its unit.  *digits <- the
@@ -279,7 +266,7 @@ static double to_number(const predict_writer *w, tally_real p, int *digits)
 }
 
 /* Appends a number, with the decimal separator of the input. */
-static tally_status add_number(predict_writer *w, tally_real p)
+static void add_number(predict_writer *w, tally_real p)
 {
     char text[40];
     int digits;
@@ -288,7 +275,7 @@ static tally_status add_number(predict_writer *w, tally_real p)
     snprintf(text, sizeof text, "%.*g", digits, x);
     char *point = strchr(text, '.');
     if (point) *point = w->point;
-    return add_field(w, text, true);
+    add_field(w, text, true);
 }
 
 static tally_status put_object(predict_writer *w, size_t from, const char *class,
@@ -313,37 +300,38 @@ static tally_status put_object(predict_writer *w, size_t from, const char *class
     TALLY_SCOPED char *text =
         json_dumps(prediction, JSON_COMPACT | (size_t)JSON_REAL_PRECISION(digits));
     if (!text) return TALLY_FAIL(MEMORY, "no memory for a prediction as JSON");
-    *text = w->line[from + 1] ? ',' : ' '; /* a row without cells is "{" */
-    TALLY_TRY(put(w, w->line + from, strlen(w->line + from)));
-    TALLY_TRY(put(w, text, strlen(text)));
-    return put(w, "\n", 1);
+    *text = *line_at(w, from + 1) ? ',' : ' '; /* a row without cells is "{" */
+    tally_strbuf_add_text(&w->output, line_at(w, from));
+    tally_strbuf_add_text(&w->output, text);
+    tally_strbuf_add_text(&w->output, "\n");
+    return tally_strbuf_status(&w->output);
 }
 
 tally_status predict_writer_row(predict_writer *w, size_t from, size_t best,
                                 const tally_real *p)
 {
     char class[TALLY_WORD_MOST] = "";
-    size_t end = w->used;
+    size_t end = w->line.n;
 
     if (classifies(w)) tally_labels_name(&w->schema->target.words, best, class);
     if (w->json) return put_object(w, from, class, best, p);
-    TALLY_TRY(put(w, w->line + from, strlen(w->line + from)));
-    if (classifies(w)) TALLY_TRY(add_field(w, class, is_literal_class(class)));
-    TALLY_TRY(add_number(w, p[best]));
+    tally_strbuf_add_text(&w->output, line_at(w, from));
+    if (classifies(w)) add_field(w, class, is_literal_class(class));
+    add_number(w, p[best]);
     for (size_t i = 0; w->all_classes && i < w->schema->target.words.count; i++)
-        TALLY_TRY(add_number(w, p[i]));
-    if (!w->last_column) w->line[w->used - 1] = '\n';
-    TALLY_TRY(put(w, w->line + end, w->used - end));
-    w->used = end;
-    if (!w->last_column) return TALLY_OK;
-    const char *last = w->line + from + strlen(w->line + from) + 1;
-
-    return put(w, last, strlen(last));
+        add_number(w, p[i]);
+    TALLY_TRY(tally_strbuf_status(&w->line));
+    if (!w->last_column) *line_at(w, w->line.n - 1) = '\n';
+    tally_strbuf_add(&w->output, line_at(w, end), w->line.n - end);
+    w->line.n = end;
+    if (w->last_column)
+        tally_strbuf_add_text(&w->output, strchr(line_at(w, from), '\0') + 1);
+    return tally_strbuf_status(&w->output);
 }
 
 void predict_writer_clear(predict_writer *w)
 {
-    w->used = 0;
+    w->line.n = 0;
 }
 
 /* ---- the file ---- */
@@ -434,6 +422,5 @@ void predict_writer_close(predict_writer *w)
     tally_strbuf_close(&w->output);
     json_decref(w->names);
     free(w->cell);
-    free(w->line);
-    w->line = NULL;
+    tally_strbuf_close(&w->line);
 }

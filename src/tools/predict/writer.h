@@ -24,8 +24,7 @@ typedef struct predict_writer {
     tally_strbuf output; /* finished rows, which the caller takes */
     char temporary[TALLY_PATH_MOST];
     tally_file file;
-    char *line; /* owned; the rows of the batch */
-    size_t used, capacity;
+    tally_strbuf line; /* the rows of the batch */
 } predict_writer;
 
 tally_status predict_writer_open(predict_writer *w);

@@ -25,7 +25,7 @@ static void remove_unused_files(tally_image_list *l)
 
     for (size_t i = 0; i < l->count; i++) {
         const char *name = tally_image_list_name(l, i);
-        const int length = (int)(tally_base_name(name) - name);
+        const int length = (int)(basename(name) - name);
 
         if (l->file[i].class >= TALLY_NO_CLASS) {
             l->file[kept++] = l->file[i];
@@ -129,7 +129,7 @@ static tally_status read_folder(tally_image_list *l, const char *root,
     name_split_folders(l, &layout);
     for (size_t i = 0; i < l->count; i++) {
         const tally_image_file *f = &l->file[i];
-        const char *name = tally_base_name(tally_image_list_name(l, i));
+        const char *name = basename(tally_image_list_name(l, i));
 
         if (f->class >= 0 ? !tally_name_is_hidden(name)
                           : rules->unlabelled && f->looks_like_image)

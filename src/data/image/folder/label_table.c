@@ -376,7 +376,7 @@ static tally_status read_table(table t, const char *path, char *doubt, bool *use
 /* A text file with the name of an image holds that image's annotations. */
 static bool may_hold_labels(const table *t, const tally_image_file *f)
 {
-    const char *name = tally_base_name(t->name);
+    const char *name = basename(t->name);
     char stem[256];
 
     if (f->class != TALLY_NO_CLASS || f->kilobytes > DETECTED_KILOBYTES_MAX ||
@@ -399,7 +399,7 @@ static tally_status read_tables(table t, const tally_image_layout *layout, char 
 
     if (t.is_named) {
         t.name = t.rules->labels;
-        choose_part(&t, layout, tally_base_name(t.name));
+        choose_part(&t, layout, basename(t.name));
         return read_table(t, t.name, doubt, &used);
     }
     for (size_t i = 0; i < t.l->count; i++) {

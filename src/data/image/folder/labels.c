@@ -122,7 +122,7 @@ static tally_status read_names(labeler *d)
     bool found = false;
 
     for (size_t i = 0; i < l->count; i++) {
-        const char *name = tally_base_name(tally_image_list_name(l, i));
+        const char *name = basename(tally_image_list_name(l, i));
         char class[256];
 
         if (l->file[i].class != TALLY_UNLABELED) continue;

@@ -20,7 +20,7 @@ static int compare_stems(const void *first, const void *second)
 
 static tally_indexed_image describe(const char *path)
 {
-    const char *name = tally_base_name(path);
+    const char *name = basename(path);
 
     return (tally_indexed_image){
         .path = path, .name = name, .stem = tally_image_stem_length(name)};

@@ -75,13 +75,6 @@ bool tally_name_is_hidden(const char *name)
     return *name == '.' || strcmp(name, "__MACOSX") == 0;
 }
 
-const char *tally_base_name(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-
-    return slash ? slash + 1 : path;
-}
-
 size_t tally_image_stem_length(const char *name)
 {
     static const char extensions[] =
@@ -94,7 +87,7 @@ size_t tally_image_stem_length(const char *name)
 
 bool tally_path_looks_like_image(const char *path)
 {
-    const char *name = tally_base_name(path);
+    const char *name = basename(path);
 
     if (!strchr(name, '.')) return tally_image_is_file(path);
     /* macOS keeps the attributes of a file under this prefix. */

@@ -19,9 +19,6 @@ bool tally_name_is_placeholder(const char *name);
 /* Whether programs keep their own files under this name. */
 bool tally_name_is_hidden(const char *name);
 
-/* The part after the last slash. */
-const char *tally_base_name(const char *path);
-
 /* The length of a name without the extension of an image format. */
 size_t tally_image_stem_length(const char *name);
 

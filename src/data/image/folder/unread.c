@@ -25,9 +25,8 @@ static contents count(const char *folder, bool stops_at_image)
 
     while (tree && !(stops_at_image && found.images) && (entry = fts_read(tree))) {
         if (entry->fts_info == FTS_D) {
-            entry->fts_number =
-                tally_name_is_hidden(tally_base_name(entry->fts_path)) ||
-                (entry->fts_level > 0 && entry->fts_parent->fts_number);
+            entry->fts_number = tally_name_is_hidden(basename(entry->fts_path)) ||
+                                (entry->fts_level > 0 && entry->fts_parent->fts_number);
             if (entry->fts_number && stops_at_image) fts_set(tree, entry, FTS_SKIP);
         } else if (entry->fts_info == FTS_F && entry->fts_level > 0) {
             found.files++;

@@ -261,7 +261,7 @@ static tally_status set_class(tally_image_list *l, tally_image_file *f,
 
 static uint32_t add_name(tally_image_list *l, const char *path)
 {
-    const char *name = tally_base_name(path);
+    const char *name = basename(path);
     const uint32_t offset = (uint32_t)l->names.n;
 
     tally_strbuf_add(&l->names, name, strlen(name) + 1);

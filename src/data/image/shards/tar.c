@@ -14,6 +14,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <string.h>
 #include <strings.h>
 #include <unistd.h>
 #include <xxhash.h>
@@ -50,7 +51,7 @@ static tally_status next_member(tally_shard_reader *r)
     for (;;) {
         if (tally_archive_next(&r->tar, &r->entry)) return check_trailing_bytes(r);
         if (!r->entry) return tally_archive_finish(&r->tar);
-        const char *base = tally_base_name(tally_archive_member_name(r->entry));
+        const char *base = basename(tally_archive_member_name(r->entry));
 
         if (archive_entry_filetype(r->entry) != AE_IFDIR && *base != '.' &&
             strchr(base, '.'))
@@ -119,8 +120,7 @@ static tally_status read_sample(tally_shard_reader *r, bool *found)
     bool has_main_image = false;
 
     for (*found = r->entry != NULL; r->entry; r->members++) {
-        const char *name = tally_archive_member_name(r->entry),
-                   *base = tally_base_name(name);
+        const char *name = tally_archive_member_name(r->entry), *base = basename(name);
         const char *extension = base + strcspn(base, ".") + 1;
         const bool is_plain = !strchr(extension, '.');
 
