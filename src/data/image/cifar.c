@@ -10,6 +10,7 @@
 
 #include "data/image/cifar.h"
 
+#include "base/allocation.h"
 #include "base/file.h"
 #include "base/status.h"
 #include "base/system/mapped_files.h"
@@ -82,16 +83,14 @@ tally_status tally_cifar_check(const char *folder)
 static tally_status read_names(const char *path, size_t classes,
                                tally_image_schema *schema)
 {
-    char *text, *rest = NULL;
+    TALLY_SCOPED char *text = NULL;
+    char *rest = NULL;
     size_t n;
 
     TALLY_TRY(tally_text_file_read(path, TEXT_MOST, &text, &n));
-    schema->name = calloc(classes, sizeof *schema->name);
-    for (char *line = strtok_r(text, "\r\n", &rest);
-         line && schema->name && schema->classes < classes;
+    for (char *line = strtok_r(text, "\r\n", &rest); line && schema->classes < classes;
          line = strtok_r(NULL, "\r\n", &rest))
-        if ((schema->name[schema->classes] = strdup(line))) schema->classes++;
-    free(text);
+        TALLY_TRY(tally_image_schema_add_class(schema, line));
     if (schema->classes == classes) return TALLY_OK;
     return TALLY_FAIL(FORMAT, "%s has the names of %zu class%s, expected %zu", path,
                       schema->classes, schema->classes == 1 ? "" : "es", classes);

@@ -36,17 +36,12 @@ tally_status tally_hosts_sum(uint64_t *v, uint64_t *before, size_t n)
 static tally_status add_classes(tally_image_schema *s, tally_passage names)
 {
     const size_t sorted = s->classes;
-    size_t capacity = sorted;
 
     for (const char *name = names.at; name < names.at + names.n;
-         name += strlen(name) + 1) {
-        if (bsearch(&name, s->name, sorted, sizeof *s->name, tally_compare_strings))
-            continue;
-        TALLY_TRY(
-            tally_array_reserve(&s->name, &capacity, s->classes + 1, sizeof *s->name));
-        if (!(s->name[s->classes++] = strdup(name)))
-            return TALLY_FAIL(MEMORY, "no memory for classes");
-    }
+         name += strlen(name) + 1)
+        if (!sorted ||
+            !bsearch(&name, s->name, sorted, sizeof *s->name, tally_compare_strings))
+            TALLY_TRY(tally_image_schema_add_class(s, name));
     if (s->classes > sorted)
         qsort(s->name, s->classes, sizeof *s->name, tally_compare_strings);
     return TALLY_OK;

@@ -71,8 +71,7 @@ static tally_status read_part(tally_data_file *f, const char *dir, const char *c
             return TALLY_FAIL(FILE, "data idx: there is neither %s/%s nor %s.gz", dir,
                               standard, standard);
     }
-    TALLY_TRY(tally_data_file_read(f, path));
-    return TALLY_OK;
+    return tally_data_file_read(f, path);
 }
 
 /* Images to be answered, without labels and without a folder. */

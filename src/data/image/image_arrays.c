@@ -291,23 +291,6 @@ static tally_status read_targets(image_arrays *p, array_split *a)
     return TALLY_OK;
 }
 
-static tally_status name_classes(image_arrays *p)
-{
-    tally_image_schema *schema = &p->schema;
-    char name[TALLY_WORD_MOST];
-
-    schema->name = calloc(p->classes.count, sizeof *schema->name);
-    for (size_t i = 0; schema->name && i < p->classes.count; i++) {
-        tally_labels_name(&p->classes, i, name);
-        schema->name[i] = strdup(name);
-        if (!schema->name[i]) break;
-        schema->classes++;
-    }
-    return schema->classes == p->classes.count
-               ? TALLY_OK
-               : TALLY_FAIL(MEMORY, "no memory for the classes");
-}
-
 static tally_status learn_classes(image_arrays *p, array_split *a)
 {
     tally_matrix *m = &a->matrix;
@@ -330,7 +313,13 @@ static tally_status learn_classes(image_arrays *p, array_split *a)
         return TALLY_FAIL(FORMAT, "%s has only the class %s, expected at least two",
                           m->y.name, label_text(m, 0));
     TALLY_TRY(tally_labels_end(&p->classes, a->label, m->rows));
-    return name_classes(p);
+    for (size_t i = 0; i < p->classes.count; i++) {
+        char name[TALLY_WORD_MOST];
+
+        tally_labels_name(&p->classes, i, name);
+        TALLY_TRY(tally_image_schema_add_class(&p->schema, name));
+    }
+    return TALLY_OK;
 }
 
 static tally_status read_labels(image_arrays *p, array_split *a, const array_options *o)

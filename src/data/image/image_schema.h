@@ -21,7 +21,8 @@ typedef struct tally_image_schema {
         white; /* white: the largest value of a pixel; 0 is black.  -1: unbounded */
     tally_real *mean; /* owned; the scaled mean image; NULL: 0 */
     char **name;      /* owned; class names; NULL: classes are numbers */
-    int fit;          /* how image files are resized to that shape: a tally_image_fit */
+    size_t name_capacity;
+    int fit; /* how image files are resized to that shape: a tally_image_fit */
     /* The bit depth of image files: 8, or 16 if a pixel x has the fraction of a 16-bit value /
      * 257.  0 if the images are arrays. */
     int bits;
@@ -44,6 +45,9 @@ typedef enum tally_image_fit {
     TALLY_FIT_STRETCH, /* ignore the aspect ratio */
     TALLY_FIT_UNKNOWN  /* the training images did not come from image files */
 } tally_image_fit;
+
+/* Appends a class with a copy of the name.  Returns TALLY_MEMORY. */
+tally_status tally_image_schema_add_class(tally_image_schema *schema, const char *name);
 
 /* The class with that name, or with that number if classes have no names; -1: none. */
 int32_t tally_image_schema_class(const tally_image_schema *schema, const char *name);

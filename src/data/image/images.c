@@ -32,16 +32,6 @@ tally_status tally_images_new(tally_source *s, tally_images **p)
 
 /* ---- what belongs together ---- */
 
-static tally_status parse(tally_images *p)
-{
-    for (int i = 0; i < TALLY_PICTURE_PARTS; i++) {
-        const tally_data_file *f = &p->file[i];
-
-        TALLY_TRY(tally_idx_parse(&p->idx[i], f->name, f->bytes, f->count));
-    }
-    return TALLY_OK;
-}
-
 static tally_status check_dimensions(const tally_images *p, tally_picture_part images,
                                      tally_picture_part labels)
 {
@@ -201,7 +191,9 @@ static tally_status check_parts(tally_source *s)
 {
     tally_images *p = s->inner;
 
-    TALLY_TRY(parse(p));
+    for (int i = 0; i < TALLY_PICTURE_PARTS; i++)
+        TALLY_TRY(tally_idx_parse(&p->idx[i], p->file[i].name, p->file[i].bytes,
+                                  p->file[i].count));
     TALLY_TRY(check_dimensions(p, TALLY_TRAIN_IMAGES, TALLY_TRAIN_LABELS));
     TALLY_TRY(check_dimensions(p, TALLY_TEST_IMAGES, TALLY_TEST_LABELS));
     shape_of(&p->idx[TALLY_TRAIN_IMAGES], s->shape);
