@@ -4,6 +4,8 @@
 #ifndef TALLY_DATA_SCHEMA_H
 #define TALLY_DATA_SCHEMA_H
 
+#include "tally/source.h"
+
 #include "data/tabular/csv/cells.h"
 #include "data/tabular/features/dates.h"
 #include "data/tabular/labels.h"
@@ -81,6 +83,9 @@ typedef struct tally_schema {
 json_t *tally_column_to_json(const tally_column *c);
 tally_status tally_column_parse(tally_column *c, const json_t *json);
 void tally_column_close(tally_column *c);
+
+/* The schema of an open source csv. */
+const tally_schema *tally_csv_schema(const tally_source *s);
 
 /* The label of a value of a regression target: see TALLY_TARGET_UNIT. */
 int32_t tally_target_label(const tally_column *c, double value);

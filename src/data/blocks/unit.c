@@ -1,5 +1,7 @@
 /* unit.c — the sizes and stamps of units, and building one. */
 
+#include "tally/layout.h"
+
 #include "base/mirror.h"
 #include "base/system/memory.h"
 #include "base/system/space.h"

@@ -4,8 +4,8 @@
 #include "comm/transport/mpi/launcher.h"
 #include "data/graph/graph.h"
 #include "data/holdout.h"
+#include "data/schema.h"
 #include "data/sequences.h"
-#include "data/tabular/blocks/dense_table.h"
 #include "model/net.h"
 #include "plan/recipe/sparse.h"
 #include "run/plan/request.h"
@@ -89,7 +89,7 @@ static double count_columns(const tally_source *s)
 {
     if (!s->ops || !tally_provides(&s->ops->about, NULL, "csv_columns"))
         return (double)s->features;
-    const tally_schema *schema = &((const tally_dense_table *)s->inner)->schema;
+    const tally_schema *schema = tally_csv_schema(s);
     double columns = 0;
 
     for (size_t i = 0; i < schema->count; i++)
