@@ -20,7 +20,7 @@ tally_status tally_text_rows_open(tally_row_reader *r, const char *path,
                                   const tally_labeled_text *o, tally_text_schema *known,
                                   bool needs_labels);
 
-/* Opens a reader for a range of labeled rows, as tally_range_open_rows does. */
+/* Opens a reader for a range of rows, as tally_range_open_rows does. */
 tally_status tally_text_range_open(tally_row_reader *r, const char *path,
                                    const tally_file_range *range,
                                    const tally_labeled_text *o,

@@ -24,7 +24,6 @@ typedef struct tally_unit_reader {
     uint32_t *word_file; /* owned; by column: of tally_csv_gaps.place */
     uint64_t hash;       /* of the files that have ended, whatever the schema */
 
-    size_t row; /* in the Arrow batch */
     uint64_t cell_hash;
 } tally_unit_reader;
 

@@ -65,6 +65,7 @@ typedef struct tally_csv_values {
     tally_strbuf cell;             /* one value as text */
     double marker_min, marker_max; /* of the numbers that mean missing */
     bool lists_dates;              /* a date means missing */
+    bool has_model_units;          /* a DataFrame that is predicted */
 } tally_csv_values;
 
 /* Set the dialect and the schema first.  Returns TALLY_MEMORY. */
