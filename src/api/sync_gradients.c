@@ -84,6 +84,10 @@ static void measure(tally_sync *s, size_t i, sync_input in)
     own[0] = in.values && n && fabs(in.weight) > 0 ? fabs(in.weight) : 0;
     if (own[0] > 0 && !s->is_exact)
         own[0] *= sum_magnitudes(in.values, in.earlier, n) / (double)n;
+    /* A gradient that the program never clears keeps an old overflow, which must not skip every step. */
+    if (!isfinite(own[0]) && in.earlier &&
+        !isfinite(sum_magnitudes(in.earlier, NULL, n)))
+        own[0] = 0;
     own[1] = own[0];
     if (!s->passes.count || !is_ordinary(own[0])) return;
     sync_level level = ((sync_pass *)s->passes.at[PASS_CURRENT])->levels[i];
@@ -326,6 +330,30 @@ tally_status tally_sync_complete(tally_sync *s, double rate, const double *summa
     store_results(s, all, kind, scale);
     sync_passes_note(&s->passes, SYNC_PASS);
     return TALLY_OK;
+}
+
+tally_status tally_sync_reduce(tally_sync *s, double rate, tally_real *const *tensors,
+                               const double *weights)
+{
+    const size_t n = 1 + 2 * s->layout.count;
+    double total = 0;
+
+    if (s->in_step && !s->failure)
+        return TALLY_FAIL(OPTION, "a step is in progress: finish it first");
+    TALLY_TRY(sync_prepare_step(s));
+    if (!s->passes.count) return sync_reduce_in_place(s, rate, tensors, weights);
+    const tally_aggregate_ops *rule = s->exchange.aggregator.ops;
+    const bool is_robust = s->returns_signs || (rule && rule->robust);
+    double *sums = s->summary + n;
+
+    TALLY_TRY(tally_sync_summarize(s, tensors, NULL, weights, sums));
+    TALLY_TRY(
+        sync_guard(s, tally_all_reduce(s->comm, sums, n, TALLY_FLOAT64, TALLY_ADD)));
+    for (size_t i = 0; i < n; i++)
+        total += sums[i];
+    return tally_sync_complete(
+        s, rate, sums,
+        isfinite(total) || is_robust ? TALLY_SYNC_MEAN : TALLY_SYNC_OVERFLOW, 1);
 }
 
 void tally_sync_optimizer_step(tally_sync *s)

@@ -11,7 +11,6 @@
 #include "base/declaration.h"
 #include "base/scalar.h"
 
-#include <math.h>
 #include <string.h>
 
 enum { PIPELINE = 1 }; /* buckets that stay in progress while the next is prepared */
@@ -119,28 +118,4 @@ tally_status sync_reduce_in_place(tally_sync *s, double rate,
     s->gradient.context = NULL;
     TALLY_TRY(sync_guard(s, status));
     return sync_end_step(s, s->began);
-}
-
-tally_status tally_sync_reduce(tally_sync *s, double rate, tally_real *const *tensors,
-                               const double *weights)
-{
-    const size_t n = 1 + 2 * s->layout.count;
-    double total = 0;
-
-    if (s->in_step && !s->failure)
-        return TALLY_FAIL(OPTION, "a step is in progress: finish it first");
-    TALLY_TRY(sync_prepare_step(s));
-    if (!s->passes.count) return sync_reduce_in_place(s, rate, tensors, weights);
-    const tally_aggregate_ops *rule = s->exchange.aggregator.ops;
-    const bool is_robust = s->returns_signs || (rule && rule->robust);
-    double *sums = s->summary + n;
-
-    TALLY_TRY(tally_sync_summarize(s, tensors, NULL, weights, sums));
-    TALLY_TRY(
-        sync_guard(s, tally_all_reduce(s->comm, sums, n, TALLY_FLOAT64, TALLY_ADD)));
-    for (size_t i = 0; i < n; i++)
-        total += sums[i];
-    return tally_sync_complete(
-        s, rate, sums,
-        isfinite(total) || is_robust ? TALLY_SYNC_MEAN : TALLY_SYNC_OVERFLOW, 1);
 }

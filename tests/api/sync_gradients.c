@@ -253,6 +253,27 @@ Test(sync_gradients, an_unused_tensor_and_an_overflow_leave_the_state_alone)
                            &(method){"compression", "sign:block=8"}));
 }
 
+static tally_status check_old_overflow(tally_comm *c, void *m)
+{
+    const tally_real earlier[SIZE] = {(tally_real)NAN}, *both[] = {earlier, NULL};
+    loop l;
+
+    TALLY_TRY(open_loop(&l, c, m));
+    fill(&l, 0, 1);
+    l.g[0][0] = earlier[0];
+    TALLY_TRY(tally_sync_summarize(l.s, l.tensors, both, l.weights, l.summary));
+    cr_expect(l.summary[1] <= 0 && l.summary[3] > 0);
+    TALLY_TRY(tally_sync_complete(l.s, 0, l.summary, TALLY_SYNC_SCALED_SIGNS, 1));
+    cr_expect(isnan(l.g[0][0]) && isfinite(l.g[1][0]));
+    tally_sync_close(l.s);
+    return TALLY_OK;
+}
+
+Test(sync_gradients, an_overflow_that_was_never_cleared_is_no_new_one)
+{
+    expect_ok(tally_launch("self", check_old_overflow, &(method){"exchange", "vote"}));
+}
+
 /* Only rank 0 sends early.  In step 2 the gradient then changes, and the step is repeated. */
 static tally_status check_early(tally_comm *c, void *m)
 {

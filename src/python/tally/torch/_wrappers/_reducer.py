@@ -300,12 +300,13 @@ class Reducer:
         used = self._find_used(mine, compare(self.comm, self.owner, self._describe(mine), error).same)
         self._cover([tracker for tracker, ranks in used.items() if ranks])
         self._prepare(used)
-        if keep_local and self.method.by_rank:  # a vote or a median is repeated with the sum of this rank's passes
+        repeats = self.method.by_rank and not self.method.scales_signs
+        if keep_local and repeats:  # an unscaled vote or a median is repeated with the sum of this rank's passes
             for tracker in used:
                 tracker.keep_local()
         self._exchange(used)
         for segment in self.segments:
-            segment.holds_results = keep_local and not self.method.by_rank
+            segment.holds_results = keep_local and not repeats
         for tracker in used:
             tracker.reset()
 
