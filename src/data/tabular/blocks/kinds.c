@@ -100,6 +100,7 @@ static void revise_feature(const tally_table_merger *m, const tally_merged_colum
     if (to->date.order) {
         revise_dates(m, g, values, planned);
     } else if (tally_csv_has_durations(values, g->like[TALLY_LIKE_DURATION],
+                                       g->like[TALLY_LIKE_RATIO],
                                        (size_t)c->distinct)) {
         planned->kind = TALLY_NUMBER;
         planned->declared = planned->is_duration = true;

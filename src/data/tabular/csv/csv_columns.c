@@ -114,9 +114,10 @@ bool tally_csv_is_text(size_t values, size_t words, size_t distinct)
                                   distinct <= MAX_LEVELS && 4 * distinct <= values);
 }
 
-bool tally_csv_has_durations(size_t values, size_t durations, size_t distinct)
+bool tally_csv_has_durations(size_t values, size_t durations, size_t ratios,
+                             size_t distinct)
 {
-    return durations > values / 2 &&
+    return durations > values / 2 && durations > ratios &&
            (durations >= values ||
             !tally_csv_is_text(values, values - durations, distinct));
 }
@@ -168,6 +169,7 @@ static tally_status describe_column(tally_column *c, const tally_csv *o,
     c->is_duration =
         !f->notation.exact &&
         tally_csv_has_durations(f->profile[k].values, f->profile[k].durations,
+                                listed == IN_NUMBERS ? 0 : f->profile[k].ratios,
                                 f->profile[k].distinct);
     if (!listed && c->is_duration) listed = IN_NUMBERS;
     c->kind = why                    ? TALLY_IGNORED

@@ -23,8 +23,9 @@ enum { TALLY_DEFAULT_CLASSES = 1000 }; /* of classes_most */
 /* Whether most values of a column are not numbers, or it has a few levels with a word among them. */
 bool tally_csv_is_text(size_t values, size_t words, size_t distinct);
 
-/* Whether the column is one of durations instead. */
-bool tally_csv_has_durations(size_t values, size_t durations, size_t distinct);
+/* Whether the column is one of durations instead.  It is not if all of them may be ratios. */
+bool tally_csv_has_durations(size_t values, size_t durations, size_t ratios,
+                             size_t distinct);
 
 /* Whether columns with more than words_most categories are kept. */
 bool tally_csv_embeds(const tally_csv *o);

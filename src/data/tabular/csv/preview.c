@@ -180,7 +180,10 @@ static void add_value(tally_profile *p, const tally_cell *c, size_t line,
         p->words += c->at[i] == ' ' || (unsigned char)c->at[i] >= 0xe0 ? 1 : 0.02;
     p->abbreviations |= c->n >= 2 && c->n <= 4 && consists_of(c, 'A', 'Z');
     if (!point && !comma) {
-        p->durations += tally_cell_duration(c, &x) != NULL;
+        const bool is_duration = tally_cell_duration(c, &x) != NULL;
+
+        p->durations += is_duration;
+        p->ratios += is_duration && tally_cell_may_be_ratio(c);
         tally_date_profile_add(&p->dates, tally_date_traits(c, n->has_numeric_dates));
         return;
     }

@@ -30,6 +30,7 @@ typedef struct tally_profile {
     size_t numbers;        /* with either decimal mark */
     size_t points, commas; /* numbers that only this mark can read */
     size_t durations;      /* or times of day; SIZE_MAX: the file declares that type */
+    size_t ratios;         /* those of them that may be ratios */
     size_t whole;          /* integers without a unit */
     size_t bare, padded;   /* digits only; these with a leading zero and four digits */
     bool has_leading_zero; /* in digits of any length, such as 07 */

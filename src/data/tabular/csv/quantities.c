@@ -86,6 +86,14 @@ const char *tally_cell_duration(const tally_cell *c, double *seconds)
     return unit;
 }
 
+bool tally_cell_may_be_ratio(const tally_cell *c)
+{
+    const size_t n = strspn(c->at, "0123456789");
+
+    return c->n == n + 3 && c->at[n] == ':' && c->at[n + 1] != '0' &&
+           (n == 1 || *c->at != '0');
+}
+
 bool tally_cell_converted(const tally_cell *c, double *value)
 {
     *value = tally_cell_is_one_of(c, "true+True+TRUE");

@@ -13,7 +13,13 @@ enum {
 }; /* distinct words among numbers that are no longer typos */
 
 /* What a text that is neither a number nor a date may be. */
-enum { TALLY_LIKE_DURATION, TALLY_LIKE_QUANTITY, TALLY_LIKE_NESTED, TALLY_LIKENESSES };
+enum {
+    TALLY_LIKE_DURATION,
+    TALLY_LIKE_RATIO,
+    TALLY_LIKE_QUANTITY,
+    TALLY_LIKE_NESTED,
+    TALLY_LIKENESSES
+};
 
 /* The cells of one column that gave no value, or that suggest another kind. */
 typedef struct tally_csv_gaps {

@@ -97,20 +97,24 @@ static tally_status open_table(tally_source *s, const char *first, const char *r
 Test(quantities, the_summary_says_how_a_column_is_read)
 {
     static const char *const cases[][4] = {
-        {"",             "PT#S",                  "label=y",          "2 features: x z"                               },
-        {"$#.5M",        "-",                     "label=y",          "column x has quantities in an unknown notation"},
+        {"",             "PT#S",                  "label=y",           "2 features: x z"                               },
+        {"#:10",         "#:5",                   "label=y",           "dropped: x (most rows have a unique value)"    },
+        {"1:18",         "1:24",                  "label=y",           "2 features: x (2 values) z"                    },
+        {"1:18",         "1:04",                  "label=y",           "2 features: x z"                               },
+        {"1:18",         "1:24",                  "label=y,numbers=x", "2 features: x z"                               },
+        {"$#.5M",        "-",                     "label=y",           "column x has quantities in an unknown notation"},
         {"#h 5m",        "#h",                    "label=y",
-         "x (quantities in an unknown notation; write them as plain numbers)"                                         },
-        {"[#.5 1.e-05]", "(np.float64(1), inf)",  "label=y",          "3 features: x[0] x[1]"                         },
+         "x (quantities in an unknown notation; write them as plain numbers)"                                          },
+        {"[#.5 1.e-05]", "(np.float64(1), inf)",  "label=y",           "3 features: x[0] x[1]"                         },
         {"{'b': #.5}",   "{\"a\": {\"c\": [1]}}", "label=y",
-         "3 features: x.a.c[0] x.b z"                                                                                 },
+         "3 features: x.a.c[0] x.b z"                                                                                  },
         {"{'b': #.5}",   "",                      "label=y,ignore=X",
-         "1 feature: z; dropped: x (listed in ignore)"                                                                },
-        {"{'b': #.5}",   "",                      "target=x.b",       "regression target x.b"                         },
+         "1 feature: z; dropped: x (listed in ignore)"                                                                 },
+        {"{'b': #.5}",   "",                      "target=x.b",        "regression target x.b"                         },
         {"{#: 1}",       "",                      "label=y",
-         "x (lists or objects that cannot be split into columns)"                                                     },
+         "x (lists or objects that cannot be split into columns)"                                                      },
         {"['#']",        "",                      "label=y",
-         "x (lists or objects that cannot be split into columns)"                                                     }
+         "x (lists or objects that cannot be split into columns)"                                                      }
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
