@@ -70,8 +70,9 @@ typedef struct tally_schema {
     bool exact; /* cells are literal: no trimming, no NA */
     bool fills; /* impute missing values; otherwise drop their rows */
     /* Restrictions that a stored model was trained with; an inferred schema has none. */
-    bool has_text_cells;    /* declared types and time zones are ignored */
-    bool has_numeric_dates; /* features/date_syntax.c */
+    bool has_text_cells;     /* declared types and time zones are ignored */
+    bool has_verbatim_lists; /* each spelling of a list is a category of its own */
+    bool has_numeric_dates;  /* features/date_syntax.c */
     bool
         skips_unclear_dates; /* in a labeled file they are missing instead of refused */
     size_t label; /* index of the label column, which is TALLY_IGNORED in `column` */

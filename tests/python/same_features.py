@@ -37,6 +37,11 @@ def words(rng: Random, n: int) -> Any:
     return rng.choice(["red", "dark, blue", "it's", 'a "b"', "é", "{x", "a\\b"], n).tolist()
 
 
+def tags(rng: Random, n: int) -> Any:
+    lists = [["red"], ["red", "it's"], ['a "b"', "é", "dark, blue"], []]
+    return [(list if i % 2 else np.array)(lists[i]) for i in rng.integers(0, len(lists), n)]
+
+
 def times(rng: Random, n: int) -> Any:
     step = rng.choice([250, 1000, 60000, 21600000])
     return [(datetime.datetime.min + datetime.timedelta(milliseconds=int(t // step * step))).time()
@@ -61,7 +66,7 @@ def objects(rng: Random, n: int) -> Any:
 
 KINDS: dict[str, Callable[[Random, int], Any]] = {
     "real": numbers, "not_finite": not_finite, "word": words, "time": times, "duration": durations,
-    "vector": vectors, "object": objects,
+    "vector": vectors, "object": objects, "tags": tags,
     "integer": lambda rng, n: rng.integers(-50, 50, n),
     "integers": lambda rng, n: rng.integers(0, 99, (n, 2)).tolist(),
     "boolean": lambda rng, n: rng.random(n) < 0.4,

@@ -193,6 +193,7 @@ static void migrate_table(migration *m)
     if (version < 2) set(m, table, "cells", json_string("text"));
     if (version < 3) set(m, table, "unclear_dates", json_string("missing"));
     if (version < 4) set(m, table, "dates", json_string("numeric"));
+    set(m, table, "lists", json_string("verbatim"));
     json_object_del(table, "version");
     json_object_del(table, "groups_files");
 }

@@ -83,7 +83,7 @@ succeed train --resume schema-3-dates --steps 24
 omits "$unchecked"
 grep -q '"dates": "numeric"' schema-3-dates/manifest.json || fail "the resume has lost the syntax of the dates"
 succeed train --data dates.csv --label y --steps 1 --output new
-! grep -qE '"(cells|dates|unclear_dates)"' new/manifest.json || fail "a new run has a restricted schema"
+! grep -qE '"(cells|dates|unclear_dates|lists)"' new/manifest.json || fail "a new run has a restricted schema"
 
 # ---- a guessed chat format, and a tokenizer without added_tokens.json ----
 cp -r "$stored/chat" .

@@ -113,6 +113,32 @@ static tally_cell unquote(tally_cell c, tally_arena *texts)
     return text ? (tally_cell){text, n} : c;
 }
 
+tally_cell tally_cell_respell_list(const tally_cell *c, tally_strbuf *text)
+{
+    if (!c->n || *c->at != '[' || !tally_cell_is_nested(c)) return *c;
+    char list[TALLY_WORD_MOST + TALLY_STREAM_ZEROS] = "";
+    TALLY_SCOPED_ARENA texts = {0};
+
+    if (!tally_cell_text(c, list)) return *c;
+    tally_strbuf_add_text(text, "[");
+    for (tally_cell rest = inside((tally_cell){list, (uint32_t)strlen(list)}), item;
+         (item = take(&rest)).n;) {
+        const tally_cell value = plain(item), word = unquote(value, &texts);
+        const char *quote = word.at == value.at ? "" : "\"";
+
+        if (value.n && !*quote && !tally_cell_number(&value, '.', &(double){0}))
+            return *c;
+        if (text->n > 1) tally_strbuf_add_text(text, ",");
+        tally_strbuf_add_text(text, value.n ? quote : "null");
+        tally_strbuf_add(text, word.at, word.n);
+        tally_strbuf_add_text(text, quote);
+    }
+    tally_strbuf_add_text(text, "]");
+    tally_strbuf_add(text, empty, sizeof empty);
+    return text->failed ? *c
+                        : (tally_cell){text->at, (uint32_t)(text->n - sizeof empty)};
+}
+
 /* A visit of the values in a cell that are neither objects nor null. */
 typedef struct walk {
     void (*visit)(struct walk *w, tally_cell value);

@@ -28,6 +28,10 @@ typedef struct tally_nested {
 /* Whether a cell is enclosed like a list or an object. */
 bool tally_cell_is_nested(const tally_cell *c);
 
+/* A list of strings or numbers as a category: c in the spelling ["a","b"], which `text` holds.  Returns c itself
+ * if it is no such list. */
+tally_cell tally_cell_respell_list(const tally_cell *c, tally_strbuf *text);
+
 /* Decides from the first rows of a training file which columns are split, unless the request names them.
  * *all <- `names` (NULL: those of the file) with the items after each such column, or NULL if there is none. */
 tally_status tally_nested_split(tally_row_reader *file, const char *path,
