@@ -241,6 +241,14 @@ def convert_for(schema: Callable[[], Any], name: object, x: Any) -> Column:
     return column
 
 
+def edit_texts(column: Column, edit: Callable[[str], str]) -> Column:
+    if column.type != TEXT or column.offsets is None:
+        return column
+    data, ends = column.values.tobytes(), column.offsets.tolist()
+    texts = [edit(data[first:end].decode()).encode() for first, end in zip(ends, ends[1:])]
+    return replace(column, values=np.frombuffer(b"".join(texts), np.uint8), offsets=np.cumsum([0, *map(len, texts)]))
+
+
 def missing(rows: int) -> Column:
     return Column(FLOAT32, UNDECLARED, np.broadcast_to(np.float32("nan"), rows))
 

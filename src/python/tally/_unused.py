@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Sequence
+import re
+from collections.abc import Collection, Sequence
 from pathlib import Path
 
 FILE = "python-omitted.json"  # in a run folder: the names of those columns
+_TOKEN = re.compile(r""""(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|[\w.+-]+|.""", re.DOTALL)
 
 
 def listed(names: Sequence[str], ignore: str) -> set[str]:
@@ -17,6 +19,28 @@ def listed(names: Sequence[str], ignore: str) -> set[str]:
         alike = {name for name in names if name.lower() == word.lower()}
         found |= alike or ({names[int(word) - 1]} if word.isdecimal() and 0 < int(word) <= len(names) else set())
     return found
+
+
+def without_items(text: str, path: str, names: Collection[str]) -> str:
+    """The object or list of the column `path`, in a notation of nested.c, with no values in the named items."""
+    text = text.strip()
+    if not text.startswith(("{", "[", "(")) or not any(name.startswith((f"{path}.", f"{path}[")) for name in names):
+        return text
+    parts, depth = [""], 0
+    for token in _TOKEN.findall(text[1:-1]):
+        if not depth and (token in ",:" or token.isspace()):
+            parts.append("")
+        else:
+            parts[-1] += token
+            depth += (token in "{[(") - (token in "}])")
+    parts = list(filter(None, parts))
+    if text[0] != "{":
+        return "[" + ", ".join("null" if f"{path}[{i}]" in names else part for i, part in enumerate(parts)) + "]"
+    fields = []
+    for key, value in zip(parts[::2], parts[1::2]):
+        item = f"{path}." + (json.loads(key, strict=False) if key[0] == '"' else key.strip("'"))
+        fields.append(f"{key}: " + ('""' if item in names else without_items(value, item, names)))
+    return "{" + ", ".join(fields) + "}"
 
 
 def stored(run: Path) -> set[str]:

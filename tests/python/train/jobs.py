@@ -99,7 +99,9 @@ class Jobs(Case):
 
     def test_nothing_private_is_kept_or_exported(self):
         frame = pd.DataFrame({"Town": ["SECRET-a", "SECRET-b"] * 100, "x": X[:, 0], "y": Y,
-                              "note": [f"SECRET number {i}" for i in range(200)]})
+                              "note": [f"SECRET number {i}" for i in range(200)],
+                              "user": [{"age": i % 9 + 0.5, "at": {"id": f"SECRET, {{{i}"}} for i in range(200)]})
+        frame["printed"] = frame["user"].map(str)
         for ignore in "town", [1]:
             options = dict(data__ignore=ignore, test_data=frame, schedule="constant", warmup=0, lr=0.01)
             run = self.folder / f"run-{ignore[0]}"
