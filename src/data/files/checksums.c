@@ -187,7 +187,12 @@ static bool compare_times(const comparison *c)
     const json_int_t newest = json_integer_value(json_object_get(c->now, "modified"));
     json_int_t modified;
     uint64_t size;
+    const size_t share = READ_BYTES_MAX / tally_max(c->files->count, 1);
 
+    /* The checksums of so little data cover all of it. */
+    if ((size_t)json_integer_value(json_object_get(c->now, "bytes")) <= share &&
+        share >= FILE_BYTES_MIN)
+        return false;
     if (newest <= json_integer_value(json_object_get(c->stored, "modified")))
         return false;
     for (size_t i = 0; i < c->files->count; i++) {

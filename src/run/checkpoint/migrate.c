@@ -231,7 +231,7 @@ static void migrate_files(migration *m)
         m->may_read_other_rows |= is_early && has_source(m, sources[i]);
     m->may_read_other_rows |=
         has_key(m->schema, "unit_bytes") && !has_key(m->schema, "groups_files");
-    /* Up to 1.1 the rows of JSON Lines that have NaN or Infinity were skipped. */
+    /* Up to 1.1 the rows of JSON Lines that have NaN or Infinity were skipped.  The checksums still apply. */
     TALLY_SCOPED char *names = json_dumps(files, 0);
 
     m->may_read_other_rows |=

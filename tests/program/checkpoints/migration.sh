@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Stored models predict as under Tally 1.1 where the current rules would read their input differently, and a resume says
-# what it cannot check.  migrated/write.sh has written the runs "table", "classes", "guessed" and "chat".
+# what it cannot check.  migrated/write.sh has written the runs.
 . "$(dirname "$0")/../lib.sh"
 tests=$(realpath "$(dirname "$0")/../..")
 stored=$tests/program/checkpoints/migrated
@@ -71,6 +71,19 @@ succeed train --resume guessed --data csv:train=moved/windows.csv,test=wide.csv,
 sed -i '2s/^1/2/' moved/windows.csv
 "$TALLY" train --resume guessed --steps 26 2>err && fail "a run with a guessed encoding resumes on other data"
 says "trained on different data"
+
+# ---- lists as they were spelled; rows that were skipped are gained, but only from the same files ----
+cp -r "$stored/skipped" .
+succeed predict skipped --data tags.csv --probabilities
+predicts "$stored/skipped.expected.csv"
+mkdir parts && sed 1d nan.jsonl | tee parts/a.jsonl >parts/b.jsonl
+for data in parts/a.jsonl parts; do
+    expect 8 "trained on different data" "$TALLY" train --resume skipped --data "$data" --steps 22
+done
+touch -d "+20 years" nan.jsonl # a copy is newer
+succeed train --resume skipped --steps 22
+says "$stops"
+grep -q '"lists": "verbatim"' skipped/manifest.json || fail "the resume has lost the spelling of lists"
 
 # ---- numeric dates, also after an export and a resume ----
 cp -r "$tests"/python/stored_encodings/{schema-3-dates,dates.csv} .

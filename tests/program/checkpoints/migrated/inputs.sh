@@ -22,6 +22,12 @@ make_inputs() {
     iconv -f UTF-8 -t WINDOWS-1252 cities.csv >windows.csv
     iconv -f UTF-8 -t UTF-16LE cities.csv >wide.csv
 
+    # 1.1 skipped a row with NaN, and took each spelling of a list for another category.
+    for i in {1..200}; do
+        echo "{\"x\": $((i % 7)).5, \"tags\": \"['a', '$((i % 2))']\", \"y\": $((i % 2))}"
+    done | sed '9s/2\.5/NaN/' >nan.jsonl
+    printf '%s\n' x,tags "1.5,\"['a', '0']\"" "1.5,\"['a', '1']\"" "1.5,['a' '1']" >tags.csv
+
     # The template has only the literals of ChatML, but writes no tags around a question.  With added_tokens.json,
     # no merge includes the letter e.
     cp -r "$compat/3/data/llama" llama

@@ -15,6 +15,8 @@ make_inputs "$here/../../../compat"
     --batch 4 --rate 0.01 --keep 1 --out chat
 "$3" train --data windows.csv --test-data wide.csv --label Städte --model softmax --steps 20 --keep 1 --out guessed
 "$3" eval guessed --json >guessed.expected.json
+"$3" train --data nan.jsonl --label y --model softmax --steps 20 --keep 1 --out skipped
+"$3" predict skipped --data tags.csv --probabilities -o skipped.expected.csv
 cp -r table resumed
 "$3" train --resume resumed --steps 24 # only a resume gives it the schema that tally predict needs
 "$3" predict resumed --data new.csv --probabilities -o table.expected.csv
@@ -22,5 +24,5 @@ cp -r table resumed
 "$3" eval classes --json >classes.expected.json
 "$3" eval chat --json >chat.expected.json
 "$3" generate chat --chat "green cherry" --temperature 0 --tokens 12 >chat.expected.txt
-rm -rf {table,classes}/lock {chat,guessed}/{lock,best,tensorboard} "${here:?}"/{table,classes,chat,guessed}
-cp -r table classes chat guessed ./*.expected.* "$here"
+rm -rf {table,classes}/lock {chat,guessed,skipped}/{lock,best,tensorboard} "${here:?}"/{table,classes,chat,guessed,skipped}
+cp -r table classes chat guessed skipped ./*.expected.* "$here"
