@@ -9,7 +9,16 @@
 tally_status tally_all_reduce_once(tally_comm *c, void *v, size_t n, tally_kind kind,
                                    tally_operator how);
 
-/* *shm <- the window in which c reduces, or NULL if it cannot have one.  c owns it.  Collective. */
-tally_status tally_all_reduce_window(tally_comm *c, struct tally_shm **shm);
+/* The workspace of reductions, and a sum for each power of two that a length was rounded up to. */
+typedef struct reduce_workspace reduce_workspace;
+reduce_workspace *reduce_workspace_new(void);
+void reduce_workspace_free(reduce_workspace *kept);
+
+/* Reduces n values in place.  kept may be NULL.  Collective. */
+struct tally_pg_call;
+tally_status reduce_by_messages(tally_comm *c, reduce_workspace *kept,
+                                const struct tally_pg_call *call, void *v, size_t n);
+
+struct tally_pg_call reduce_call_of(tally_kind kind, tally_operator how);
 
 #endif
