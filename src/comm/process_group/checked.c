@@ -30,6 +30,7 @@
 #include <xxhash.h>
 
 enum {
+    MAX_CARRIED_BYTES = 256,
     LONG_BYTES = 64 << 10,
     /* Mapping a window takes milliseconds, which a few short vectors do not repay. */
     SHORT_CALLS_WITHOUT_WINDOW = 32,
@@ -40,13 +41,17 @@ static const tally_pg_call barrier = {TALLY_PG_BARRIER};
 
 typedef struct record {
     uint64_t hash; /* odd, or 0 once the ranks are known to differ */
-    uint64_t data[7];
+    uint64_t data[MAX_CARRIED_BYTES / sizeof(uint64_t)];
 } record;
 
 typedef struct reduce_cache {
     tally_task task;         /* first: the reduction in shared memory */
     tally_gather gather;     /* of records; zeroed until needed */
     tally_pg_call operation; /* on their data */
+    bool gathers; /* else the records go up a tree, and their reduction down */
+    size_t room,
+        carried; /* bytes of data in a record; of which this call reduces so many */
+    int added;   /* records */
     tally_request awaited;
     tally_shm *shm;
     double waits_since; /* 0: the reduction has not had to wait yet */
@@ -58,37 +63,55 @@ typedef struct reduce_cache {
 
 /* ---- by messages ---- */
 
-/* In a large job, one link carries all records, so they have one word of data. */
-static size_t record_words(const tally_comm *c)
+/* All records have one length, so a short call pays for their room: at most 5 % of its time. */
+static void choose_exchange(reduce_cache *cache)
 {
-    return c->size > TALLY_MAX_ALL_GATHER_RANKS ? 2 : sizeof(record) / sizeof(uint64_t);
+    const tally_network net = tally_network_of(cache->task.comm);
+    const size_t word = sizeof(uint64_t);
+
+    cache->gathers = tally_cost_gather(&net, 2 * word).seconds <=
+                     tally_fold_cost(&net, 2 * word).seconds;
+    tally_transfer (*cost)(const tally_network *, size_t) =
+        cache->gathers ? tally_cost_gather : tally_fold_cost;
+    const double limit = 1.05 * cost(&net, 2 * word).seconds;
+
+    cache->room = MAX_CARRIED_BYTES;
+    while (cache->room > word && cost(&net, word + cache->room).seconds > limit)
+        cache->room /= 2;
 }
 
-static tally_status reduce_records(reduce_cache *cache, record *r, size_t bytes)
+/* Called for each rank in order.  It reduces after the last, so that 16-bit floats round once. */
+static void add_record(const void *context, void *sum, const void *next)
+{
+    reduce_cache *cache = *(reduce_cache *const *)context;
+    const int size = cache->task.comm->size;
+    uint64_t *result = sum;
+    const uint64_t *words = next;
+
+    *result = cache->added == 0 || *result == *words ? *words : 0;
+    cache->inputs[cache->added++] = words + 1;
+    if (cache->added == size)
+        tally_pg_reduce(&cache->operation, cache->inputs, size, size, cache->carried,
+                        result + 1);
+}
+
+static tally_status reduce_records(reduce_cache *cache, record *r)
 {
     tally_comm *c = cache->task.comm;
     tally_gather *g = &cache->gather;
-    const size_t words = record_words(c), size = words * sizeof(uint64_t);
-    const bool is_large = c->size > TALLY_MAX_ALL_GATHER_RANKS;
-    TALLY_SCOPED uint64_t *at_root = NULL;
+    const size_t size = sizeof r->hash + cache->room;
 
-    if (!is_large && !g->all)
+    cache->added = 0;
+    if (!cache->gathers) return tally_fold_record(c, r, size, add_record, &cache);
+    if (!g->all)
         TALLY_TRY(tally_gather_open(g, c, CALL_CHANNEL, SIGNATURE_NUMBER, size));
     g->task.what = cache->task.what;
     g->task.amount = cache->task.amount;
-    TALLY_TRY(is_large ? tally_gather_to_root(c, r, size, &at_root)
-                       : tally_gather_start(g, r));
-    if (!is_large) TALLY_TRY(tally_gather_wait(g));
-    const uint64_t *all = is_large ? at_root : (void *)g->all;
-
-    for (size_t rank = 0; all && rank < (size_t)c->size; rank++) {
-        if (all[rank * words] != r->hash) r->hash = 0;
-        cache->inputs[rank] = all + rank * words + 1;
-    }
-    if (all)
-        tally_pg_reduce(&cache->operation, cache->inputs, c->size, c->size, bytes,
-                        r->data);
-    return is_large ? comm_broadcast(c, 0, r, size) : TALLY_OK;
+    TALLY_TRY(tally_gather_start(g, r));
+    TALLY_TRY(tally_gather_wait(g));
+    for (size_t rank = 0; rank < (size_t)c->size; rank++)
+        add_record(&cache, r, g->all + rank * size);
+    return TALLY_OK;
 }
 
 /* ---- in shared memory ---- */
@@ -200,6 +223,7 @@ static tally_status open_cache(tally_comm *c)
                                .unit = "bytes",
                                .tag = cache->awaited.tag,
                                .done = true};
+    choose_exchange(cache);
     c->topology->reduce_cache = cache;
     c->topology->close_reduce_cache = close_cache;
     return TALLY_OK;
@@ -220,30 +244,35 @@ static tally_status begin(reduce_cache *cache, const tally_pg_call *call, char *
     const tally_comm *c = cache->task.comm;
     const bool reduces = call->kind == TALLY_PG_ALL_REDUCE && bytes > 0;
     tally_span own = {0, reduces || call->peer == c->rank ? bytes : 0};
-    record r = {*hash};
 
     cache->operation =
         reduces ? *call
                 : (tally_pg_call){.dtype = TALLY_PG_UINT64, .reduction = TALLY_PG_BOR};
     *is_done = reduces && cache->shm;
     if (*is_done) return reduce_in_window(cache, v, bytes, hash);
-    *is_done = bytes <= (record_words(c) - 1) * sizeof *r.data;
-    const size_t carried = *is_done ? tally_round_up(bytes, sizeof *r.data) : 0;
-
     if (call->kind == TALLY_PG_ALL_GATHER)
         own = tally_sharded_shard(c->rank, c->size, bytes);
+    /* Where all records reach every rank, each holds only its own part of an all-gather. */
+    const bool has_parts =
+        call->kind == TALLY_PG_ALL_GATHER && !cache->shm && cache->gathers;
+    record r = {*hash};
+
+    *is_done =
+        (has_parts ? own.count : bytes) <= (cache->shm ? sizeof r.data : cache->room);
+    cache->carried = *is_done && !has_parts ? tally_round_up(bytes, sizeof *r.data) : 0;
     if (*is_done && own.count)
-        memcpy((char *)r.data + own.first, v + own.first, own.count);
-    const tally_status status = cache->shm
-                                    ? reduce_in_window(cache, r.data, carried, &r.hash)
-                                    : reduce_records(cache, &r, carried);
+        memcpy((char *)r.data + (has_parts ? 0 : own.first), v + own.first, own.count);
+    const tally_status status =
+        cache->shm ? reduce_in_window(cache, r.data, cache->carried, &r.hash)
+                   : reduce_records(cache, &r);
 
     *hash = r.hash;
-    if (status)
-        tally_gather_close(&cache->gather);
-    else if (carried && r.hash)
-        memcpy(v, r.data, bytes);
-    return status;
+    if (status) tally_gather_close(&cache->gather);
+    if (status || !r.hash || !*is_done || bytes == 0) return status;
+    if (!has_parts) memcpy(v, r.data, bytes);
+    for (size_t rank = 0; has_parts && rank < (size_t)c->size; rank++)
+        memcpy(v + rank * own.count, cache->inputs[rank], own.count);
+    return TALLY_OK;
 }
 
 static tally_status run(tally_comm *c, const tally_pg_call *call, char *v, size_t bytes,
