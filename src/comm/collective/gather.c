@@ -12,6 +12,7 @@
 
 #include "comm/collective/cost.h"
 #include "comm/comm.h"
+#include "comm/monitor/length.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -79,6 +80,14 @@ void tally_gather_tell(const tally_comm *c, size_t record, tally_teller tell,
         }
 }
 
+/* Requests come in pairs: the send is as long as the receive should be. */
+static tally_status check_round(const tally_task *t)
+{
+    for (size_t i = 0; i < t->request_count; i += 2)
+        TALLY_TRY(length_check(t, &t->requests[i], t->requests[i + 1].bytes));
+    return TALLY_OK;
+}
+
 static tally_status advance(tally_task *t)
 {
     tally_gather *g = (tally_gather *)t;
@@ -90,6 +99,7 @@ static tally_status advance(tally_task *t)
             TALLY_TRY(tally_test(t->comm, &t->requests[t->oldest], &done, NULL));
             if (!done) return TALLY_OK;
         }
+        if (g->round >= 0) TALLY_TRY(check_round(t));
         t->oldest = 0;
         g->round++;
         for (int k = 0; k < g->round; k++)

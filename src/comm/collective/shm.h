@@ -25,16 +25,14 @@ tally_status tally_shm_open_private(tally_shm **m, tally_comm *c);
  * gets SIGBUS if there are none. */
 bool tally_shm_private_fits(const tally_comm *c);
 
-/* tally_shm_start for any type and operator.  `call` is borrowed until the end. */
+/* Starts reducing v; all ranks start the same reductions in the same order, one at a time.
+ * `call` is borrowed until the end; NULL: a sum of tally_real. */
 struct tally_pg_call;
 void tally_shm_start_reduction(tally_shm *m, const struct tally_pg_call *call, void *v,
                                size_t bytes, uint64_t signature);
 
 /* After such a reduction: whether the ranks' signatures differ.  Then no vector has changed. */
 bool tally_shm_has_mismatch(const tally_shm *m);
-
-/* Starts summing v; all ranks start the same sums in the same order, one at a time. */
-void tally_shm_start(tally_shm *m, tally_real *v, size_t n);
 
 /* Goes as far as it can without waiting: the rank that it would have to wait for, or -1
  * when the sum is done. */

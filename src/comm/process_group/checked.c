@@ -16,6 +16,7 @@
 #include "comm/collective/records/fold.h"
 #include "comm/collective/reduce.h"
 #include "comm/collective/shm.h"
+#include "comm/collective/sum.h"
 #include "comm/job_ranks.h"
 #include "comm/monitor/mismatch.h"
 #include "comm/nodes.h"
@@ -25,6 +26,7 @@
 #include "comm/tags.h"
 
 #include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
@@ -379,4 +381,21 @@ tally_status tally_all_reduce(tally_comm *c, void *v, size_t n, tally_kind kind,
 
     return run_or_refuse(c, TALLY_OK, &call, v, n * tally_pg_dtype_size(call.dtype),
                          NULL);
+}
+
+/* These arguments choose the messages, so that the lengths of those would not show every difference. */
+tally_status tally_sum_open(tally_sum *s, tally_comm *c, tally_channel channel,
+                            int number, tally_sum_algorithm algorithm, size_t most)
+{
+    if (channel == TALLY_USER) {
+        char text[TALLY_PG_SIGNATURE_TEXT];
+
+        *s = (tally_sum){0};
+        snprintf(text, sizeof text,
+                 "tally_sum_open of number %d with algorithm %d for %zu values", number,
+                 (int)algorithm, most);
+        TALLY_TRY(run_or_refuse(c, TALLY_OK, &barrier, NULL, 0, text));
+    }
+    return tally_sum_open_as(s, c, channel, number, &(tally_sum_choice){algorithm},
+                             most);
 }

@@ -12,6 +12,7 @@
 #include "base/scalar.h"
 #include "comm/collective/butterfly/stage.h"
 #include "comm/comm.h"
+#include "comm/monitor/length.h"
 #include "comm/transport/virtual/followers.h"
 
 #include <stdlib.h>
@@ -96,6 +97,15 @@ static tally_status post(void *context, const butterfly_message *m)
                       : tally_irecv(s->task.comm, m->rank, s->tag, m->data, bytes, r);
 }
 
+static tally_status check_length(void *context, const butterfly_message *m)
+{
+    const tally_sum *s = context;
+
+    if (m->span.count == 0) return TALLY_OK;
+    return length_check(&s->task, state_of(s)->next_request++,
+                        m->span.count * sizeof *m->data);
+}
+
 static tally_status read_followers(tally_sum *s, const move *m)
 {
     butterfly *b = state_of(s);
@@ -143,6 +153,9 @@ static tally_status try_oldest_move(tally_sum *s, bool *done)
     b->tested = 0;
     b->finished++;
     if (m.segment.count == 0) return TALLY_OK;
+    b->next_request = m.requests;
+    if (b->plan.stages && length_is_checked(&s->task))
+        TALLY_TRY(butterfly_stage_start(&b->plan, m.stage, m.segment, check_length, s));
     butterfly_stage_finish(&b->plan, m.stage, m.segment);
     const bool is_last = m.stage + 1 >= b->plan.stages;
 

@@ -19,6 +19,7 @@
 #include "base/scalar.h"
 #include "comm/collective/route/congestion.h"
 #include "comm/comm.h"
+#include "comm/monitor/length.h"
 #include "comm/nodes.h"
 #include "comm/pieces.h"
 #include "comm/progress.h"
@@ -135,8 +136,12 @@ static tally_status finish_receives(pairwise *p)
         if (r->active) break;
         pairwise_block block = p->block_of(p->task, false, origin);
 
-        if (p->lengths && take_chunk(p, p->received, &block) && r->bytes < block.bytes)
-            p->lengths[origin] = offset_at(p, p->received) + r->bytes;
+        if (take_chunk(p, p->received, &block) && r->bytes < block.bytes) {
+            if (p->lengths)
+                p->lengths[origin] = offset_at(p, p->received) + r->bytes;
+            else
+                TALLY_TRY(length_check(p->task, r, block.bytes));
+        }
         if (next < count_steps(p)) TALLY_TRY(post_receive(p, next));
     }
     return TALLY_OK;
