@@ -33,6 +33,8 @@
 
 enum {
     MAX_CARRIED_BYTES = 256,
+    /* In an all-gather they share the link, whereas a tree begins within the host. */
+    MAX_GATHERING_RANKS_PER_HOST = 4,
     LONG_BYTES = 64 << 10,
     /* Mapping a window takes milliseconds, which a few short vectors do not repay. */
     SHORT_CALLS_WITHOUT_WINDOW = 32,
@@ -51,9 +53,7 @@ typedef struct reduce_cache {
     tally_gather gather;     /* of records; zeroed until needed */
     tally_pg_call operation; /* on their data */
     bool gathers; /* else the records go up a tree, and their reduction down */
-    size_t room,
-        carried; /* bytes of data in a record; of which this call reduces so many */
-    int added;   /* records */
+    size_t room;  /* bytes of data in a record */
     tally_request awaited;
     tally_shm *shm;
     double waits_since; /* 0: the reduction has not had to wait yet */
@@ -71,8 +71,10 @@ static void choose_exchange(reduce_cache *cache)
     const tally_network net = tally_network_of(cache->task.comm);
     const size_t word = sizeof(uint64_t);
 
-    cache->gathers = tally_cost_gather(&net, 2 * word).seconds <=
-                     tally_fold_cost(&net, 2 * word).seconds;
+    cache->gathers = net.ranks <= TALLY_MAX_ALL_GATHER_RANKS ||
+                     (tally_ranks_per_node(&net) <= MAX_GATHERING_RANKS_PER_HOST &&
+                      tally_cost_gather(&net, 2 * word).seconds <=
+                          tally_fold_cost(&net, 2 * word).seconds);
     tally_transfer (*cost)(const tally_network *, size_t) =
         cache->gathers ? tally_cost_gather : tally_fold_cost;
     const double limit = 1.05 * cost(&net, 2 * word).seconds;
@@ -82,38 +84,30 @@ static void choose_exchange(reduce_cache *cache)
         cache->room /= 2;
 }
 
-/* Called for each rank in order.  It reduces after the last, so that 16-bit floats round once. */
-static void add_record(const void *context, void *sum, const void *next)
-{
-    reduce_cache *cache = *(reduce_cache *const *)context;
-    const int size = cache->task.comm->size;
-    uint64_t *result = sum;
-    const uint64_t *words = next;
-
-    *result = cache->added == 0 || *result == *words ? *words : 0;
-    cache->inputs[cache->added++] = words + 1;
-    if (cache->added == size)
-        tally_pg_reduce(&cache->operation, cache->inputs, size, size, cache->carried,
-                        result + 1);
-}
-
-static tally_status reduce_records(reduce_cache *cache, record *r)
+static tally_status reduce_records(reduce_cache *cache, record *r, size_t bytes)
 {
     tally_comm *c = cache->task.comm;
     tally_gather *g = &cache->gather;
-    const size_t size = sizeof r->hash + cache->room;
+    const size_t size = sizeof r->hash + cache->room, words = size / sizeof r->hash;
+    TALLY_SCOPED uint64_t *at_root = NULL;
 
-    cache->added = 0;
-    if (!cache->gathers) return tally_fold_record(c, r, size, add_record, &cache);
-    if (!g->all)
+    if (cache->gathers && !g->all)
         TALLY_TRY(tally_gather_open(g, c, CALL_CHANNEL, SIGNATURE_NUMBER, size));
     g->task.what = cache->task.what;
     g->task.amount = cache->task.amount;
-    TALLY_TRY(tally_gather_start(g, r));
-    TALLY_TRY(tally_gather_wait(g));
-    for (size_t rank = 0; rank < (size_t)c->size; rank++)
-        add_record(&cache, r, g->all + rank * size);
-    return TALLY_OK;
+    TALLY_TRY(cache->gathers ? tally_gather_start(g, r)
+                             : tally_gather_to_root(c, r, size, &at_root));
+    if (cache->gathers) TALLY_TRY(tally_gather_wait(g));
+    const uint64_t *all = cache->gathers ? (void *)g->all : at_root;
+
+    for (size_t rank = 0; all && rank < (size_t)c->size; rank++) {
+        if (all[rank * words] != r->hash) r->hash = 0;
+        cache->inputs[rank] = all + rank * words + 1;
+    }
+    if (all)
+        tally_pg_reduce(&cache->operation, cache->inputs, c->size, c->size, bytes,
+                        r->data);
+    return cache->gathers ? TALLY_OK : comm_broadcast(c, 0, r, size);
 }
 
 /* ---- in shared memory ---- */
@@ -261,12 +255,13 @@ static tally_status begin(reduce_cache *cache, const tally_pg_call *call, char *
 
     *is_done =
         (has_parts ? own.count : bytes) <= (cache->shm ? sizeof r.data : cache->room);
-    cache->carried = *is_done && !has_parts ? tally_round_up(bytes, sizeof *r.data) : 0;
+    const size_t carried =
+        *is_done && !has_parts ? tally_round_up(bytes, sizeof *r.data) : 0;
     if (*is_done && own.count)
         memcpy((char *)r.data + (has_parts ? 0 : own.first), v + own.first, own.count);
-    const tally_status status =
-        cache->shm ? reduce_in_window(cache, r.data, cache->carried, &r.hash)
-                   : reduce_records(cache, &r);
+    const tally_status status = cache->shm
+                                    ? reduce_in_window(cache, r.data, carried, &r.hash)
+                                    : reduce_records(cache, &r, carried);
 
     *hash = r.hash;
     if (status) tally_gather_close(&cache->gather);

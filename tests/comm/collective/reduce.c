@@ -113,6 +113,7 @@ Test(reduce, different_calls_fail_on_all_ranks_and_name_both_sides)
     expect_ok(
         tally_launch("sim:ranks=5,node=2,rendezvous=true", call_differently, NULL));
     expect_ok(tally_launch("sim:ranks=34,node=8", call_differently, NULL));
+    expect_ok(tally_launch("sim:ranks=34,node=1", call_differently, NULL));
 }
 
 /* 256 + 1 rounds to 256 in bfloat16. */
@@ -135,13 +136,14 @@ Test(reduce, short_floats_are_rounded_once)
 
 static tally_status count_messages(tally_comm *c, void *context)
 {
-    float value = 1;
+    float value = 1, parts[16] = {0};
 
     (void)context;
     TALLY_TRY(tally_all_reduce(c, &value, 1, TALLY_FLOAT32, TALLY_ADD));
     TALLY_TRY(tally_broadcast(c, 0, &value, sizeof value));
     TALLY_TRY(tally_barrier(c));
-    cr_assert(eq(u64, c->traffic[TALLY_USER].messages_sent, 3));
+    TALLY_TRY(tally_gather_all(c, parts, sizeof parts / 2, parts));
+    cr_assert(eq(u64, c->traffic[TALLY_USER].messages_sent, 4));
     cr_assert(eq(u64, c->traffic[TALLY_CONTROL].messages_sent, 0));
     return TALLY_OK;
 }
@@ -149,4 +151,55 @@ static tally_status count_messages(tally_comm *c, void *context)
 Test(reduce, a_short_call_and_its_signature_are_one_message)
 {
     expect_ok(tally_launch("sim:ranks=2", count_messages, NULL));
+}
+
+static tally_status keep_nothing(void *context, const void *const *inputs, size_t first,
+                                 size_t units, void *result)
+{
+    (void)context, (void)inputs, (void)first, (void)units, (void)result;
+    return TALLY_OK;
+}
+
+/* The transport fails rank 1, whose buffers are too short; rank 0 must notice by itself. */
+static tally_status start_different_lengths(tally_comm *c, void *kind)
+{
+    const size_t n = c->rank == 0 ? 12 : 8;
+    const int which = *(int *)kind;
+    tally_real v[12] = {0};
+    tally_status status;
+
+    if (which == 0) {
+        tally_gather g;
+
+        TALLY_TRY(tally_gather_open(&g, c, TALLY_USER, 0, n));
+        status = tally_gather_start(&g, v);
+        if (!status) status = tally_gather_wait(&g);
+        tally_gather_close(&g);
+    } else if (which == 1) {
+        tally_sharded s;
+
+        TALLY_TRY(
+            tally_sharded_open(&s, c, TALLY_USER, 0, 1, 1, n, keep_nothing, NULL));
+        status = tally_sharded_start(&s, v, v, n);
+        if (!status) status = tally_sharded_wait(&s);
+        tally_sharded_close(&s);
+    } else {
+        tally_sum s;
+
+        status = tally_sum_open(&s, c, TALLY_USER, 0,
+                                which == 2 ? TALLY_SUM_TREE : TALLY_SUM_AUTO,
+                                which == 4 ? n : 12);
+        if (!status) status = tally_sum_start(&s, v, n);
+        if (!status) status = tally_sum_wait(&s);
+        tally_sum_close(&s);
+    }
+    cr_assert(status != TALLY_OK, "kind %d on rank %d", which, c->rank);
+    return status;
+}
+
+Test(reduce, split_phase_collectives_refuse_different_lengths)
+{
+    for (int kind = 0; kind < 5; kind++)
+        expect_fail(tally_launch("sim:ranks=2,node=1", start_different_lengths, &kind),
+                    MISMATCH, "same");
 }
