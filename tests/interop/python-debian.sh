@@ -19,6 +19,8 @@ for how in exit raise split earlier; do
         fail "the end of one rank, $how: $(tail -n 20 "$work/out")"
 done
 if is_full; then
+    ! program 2 async_exit && grep -q 'rank 1 called "farewell' "$work/out" ||
+        fail "an exit between async steps: $(tail -n 20 "$work/out")"
     program 2 arrays || fail "arrays: $(tail -n 20 "$work/out")"
     program 2 models || fail "models: $(tail -n 20 "$work/out")"
     program 3 arrays mpi4py || fail "arrays with mpi4py on 3 ranks: $(tail -n 20 "$work/out")"
