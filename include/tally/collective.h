@@ -1,9 +1,9 @@
 /* collective.h — what all ranks do together, written once over messages.
  *
- * Four split-phase collectives (open, start, poll as you compute, wait, close) allocate in open only, and trust the
- * ranks to pass the same lengths.  The blocking barrier, broadcast, all-gather and all-reduce compare the call, type,
- * length, operator and root between the ranks.  If these differ, no rank gets another's values, and all return
- * TALLY_MISMATCH with a message that names two ranks and their calls.  The communicator remains usable. */
+ * Four split-phase collectives (open, start, poll as you compute, wait, close) allocate in open only.  On TALLY_USER a
+ * message of a wrong length fails its receiver, except in MPI's own sum.  The blocking barrier, broadcast, all-gather
+ * and all-reduce compare the call, type, length, operator and root.  If these differ, no rank gets another's values,
+ * and all return TALLY_MISMATCH with a message that names two ranks and their calls.  The comm remains usable. */
 
 #ifndef TALLY_COLLECTIVE_H
 #define TALLY_COLLECTIVE_H
@@ -57,7 +57,7 @@ typedef struct tally_sum {
 /* most: the longest vector that start will see; number: apart from all other
  * collectives of that channel that may be under way, < 2000 (a collective has the tags
  * 2 number and 2 number + 1 to itself).  Every rank ends with the same bits.
- * Collective: all ranks open the same sums in the same order. Close is local. */
+ * Collective: all ranks open the same sums in the same order, which TALLY_USER compares. Close is local. */
 TALLY_API tally_status tally_sum_open(tally_sum *s, tally_comm *c,
                                       tally_channel channel, int number,
                                       tally_sum_algorithm algorithm, size_t most);
@@ -229,7 +229,7 @@ TALLY_API tally_status tally_all_reduce(tally_comm *c, void *v, size_t n,
 
 /* The worst status of all ranks, on all ranks; its sentence comes from the lowest rank
  * that had it ("rank 3: cannot open ..."), so that any one rank can print it.  Ranks
- * must arrive here even when their own status is bad: that is the point. */
+ * must arrive here even when their own status is bad.  It waits for a rank that is in another collective. */
 TALLY_API tally_status tally_agree(tally_comm *c, tally_status mine);
 
 #ifdef __cplusplus
