@@ -37,7 +37,9 @@ for flags in "--data rows.svm --model mlp:hidden=8 --steps 6" "--data rows.svm -
     [[ $flags != *--pipeline* && $flags != *--global* ]] || continue
     forget_flags
     train "${words[@]}" --resume run
-    nested options <out | cmp -s - first || fail "without stored flags, $flags has $(nested options <out) for $(<first)"
+    # The migration of that format adds the encoding.
+    nested options <out | sed s/,encoding=undeclared// | cmp -s - first ||
+        fail "without stored flags, $flags has $(nested options <out) for $(<first)"
 done
 
 # ---- a changed flag ----
