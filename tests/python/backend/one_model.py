@@ -471,6 +471,26 @@ def test_only_strict_checks_end_the_job() -> None:
         assert output.getvalue().count("WARNING: finding") == warnings * (RANK == 0)
 
 
+def test_one_rank_validates_between_backward_and_step() -> None:
+    """It waits in DDP's broadcast of buffers, also in a step that ends a round."""
+    for flags in STRATEGIES:
+        use(flags)
+        module = Sum()
+        module.register_buffer("rank", torch.zeros(1))
+        model, optimizer = DDP(module), torch.optim.SGD(module.parameters(), 0.1)
+        for _ in range(12):
+            optimizer.zero_grad()
+            module.rank.fill_(RANK)
+            (model(X) - 1).square().mean().backward()
+            if RANK == 0:
+                with torch.no_grad():
+                    model(X)
+            optimizer.step()
+            assert module.rank == GROUP * SIZE // 2
+        dist.barrier()
+        model.eval()
+
+
 def test_violations_name_their_cause() -> None:
     use("--strategy allreduce")
     module = Sum()

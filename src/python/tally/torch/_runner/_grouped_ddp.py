@@ -77,7 +77,7 @@ class GroupedDDP:
         frozen = [replica for replica in replicas if not replica.parameter.requires_grad]
         for replica in replicas:
             if ddp.will_sync_module_buffers():
-                replica.buffers = buffers
+                replica.buffers, replica.broadcaster = buffers, weakref.ref(ddp)
             replica.may_be_unused, replica.left_out = ddp.find_unused_parameters, frozen if replica.parameter.requires_grad else ()
         for part in ddp.module.modules():
             if isinstance(part, (torch.nn.Embedding, torch.nn.EmbeddingBag)):

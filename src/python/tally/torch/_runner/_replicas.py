@@ -10,7 +10,7 @@ from typing import Any
 
 import torch
 
-from tally.torch._torch_internals import local_tensor, private
+from tally.torch._torch_internals import attribute, local_tensor, private
 
 
 @dataclasses.dataclass(eq=False)
@@ -23,6 +23,7 @@ class Replica:
     key: int  # the same on all ranks
     owner: int | None = None  # the position of the rank that exchanges it; None: each exchanges its shard
     buffers: Callable[[], list[torch.Tensor]] = list  # those that its model keeps equal on all ranks
+    broadcaster: weakref.ref[Any] | None = None  # the DDP wrapper that broadcasts them
     master: torch.Tensor | None = None  # a copy that the optimizer updates in its place
     rounds: Any = None
     cohort: int = 0  # replicas of different cohorts do not share their rounds
@@ -111,6 +112,15 @@ def after_update(replicas: Sequence[Replica]) -> None:
     """Follows an optimizer's step, after which no earlier graph of the updated parameters is valid."""
     for replica in [r for r in replicas if r.parameter.grad is not None] or replicas:  # it may have cleared all gradients
         replica.is_gathered, replica.references = False, private("reference_count")(replica.parameter)
+
+
+def broadcast_buffers(replicas: Sequence[Replica]) -> None:
+    """Makes the broadcast with which DDP's next forward pass would begin.  A rank that validates before its optimizer's
+    step is waiting in it already, so the runner must not wait for that rank first."""
+    for reference in dict.fromkeys(replica.broadcaster for replica in replicas):
+        if reference and (ddp := reference()) is not None and ddp.will_sync_module_buffers():
+            attribute(ddp, "_sync_buffers")()
+            ddp.require_forward_param_sync = False
 
 
 def local_values(tensor: Any) -> torch.Tensor:

@@ -116,6 +116,7 @@ class TwoLevels:
         self._began[optimizer] = self._local.clock
         replicas = self._stepping[optimizer] = _trained(optimizer)
         if replicas:
+            _replicas.broadcast_buffers(replicas if self._groups.size > 1 else ())
             self._local.before_step(optimizer, replicas, self.strategy, self._taken.get(optimizer, 0))
 
     def _after_step(self, optimizer: Optimizer, *_: Any) -> None:
@@ -187,6 +188,7 @@ class TwoLevels:
         self._computed.append(time.perf_counter() - self._models.waited)
         if len(self._computed) <= _TIMED_STEPS:
             return
+        _replicas.broadcast_buffers(_trained(optimizer))
         seconds = min(after - before for before, after in zip(self._computed, self._computed[1:]))
         choice, length = None, self._local.length or framework_progress()[1] or _ASSUMED_STEPS
         if _ZERO in (type(o).__name__ for o in self._taken) or any(r.values.dtype == torch.float64 for r in _trained(optimizer)):
