@@ -57,17 +57,32 @@ def test_an_evaluation_is_exact():
             seen, total = torch.zeros(rows), torch.zeros(())
             with torch.set_grad_enabled(has_gradients):
                 for batch in tally.shard(loader):
-                    assert len(batch) or has_gradients and rows <= 4
+                    assert len(batch)
                     seen[batch] += 1
-                for batch in tally.shard(loader) if rows > 4 else ():
+                for batch in tally.shard(loader):
                     total += tally.all_reduce(torch.tensor(len(batch)))
-            assert tally.all_reduce(seen).tolist() == [1] * rows and (total == rows or rows <= 4)
+            assert tally.all_reduce(seen).tolist() == [1] * rows and total == rows
     optimizer.close()
+
+
+def test_a_collective_in_the_last_round_alone():
+    for rows in 1, 4 * SIZE + 1:
+        for loader in loaders(rows):
+            sharded, seen, gathered = tally.shard(loader), [], []
+            for number, batch in enumerate(sharded):
+                seen += batch.tolist()
+                if number == (rows - 1) // (SIZE * len(next(iter(loader)))):
+                    gathered = tally.allgather_object(seen)
+            assert sorted(sum(gathered, [])) == list(range(rows))
+    assert tally.all_reduce(torch.tensor(len(next(iter(tally.shard([torch.ones(3)])))))) == 3
+    assert sum(tally.all_reduce(torch.tensor(len(words))) for words in tally.shard([["a", "b"]])) == 2
+    pairs = list(zip(tally.shard([torch.ones(3)]), tally.shard([torch.ones(3)])))
+    assert tally.all_reduce(torch.tensor(len(pairs))) == 1
 
 
 def test_training_takes_the_steps_of_one_process():
     """The model refuses empty batches, and the last round has from one sample to a whole batch."""
-    for rows in 4 * SIZE + 1, 4 * SIZE + 4:
+    for rows in 1, 4 * SIZE + 1, 4 * SIZE + 4:
         for loader in DataLoader(range(rows), 4), DataLoader(Stream(rows), 4), list(torch.arange(rows).split(4)):
             whole, model = net(), net()
             plain, optimizer = sgd(whole), tally.DistributedOptimizer(sgd(model), model)

@@ -47,6 +47,15 @@ def _in_place(value: Any, collective: Callable[[np.ndarray, str], None]) -> Any:
     return array[()] if isinstance(value, np.generic) else array.item()
 
 
+questions: list[Callable[[str], object]] = []  # of the ranks that wait in shard(), because it has no sample left for them
+
+
+def answer(action: str) -> None:
+    """Tells these ranks what the loop does next."""
+    while questions:
+        questions.pop()(action)
+
+
 class Comm:
     """A communicator over the whole job ("auto"), this process alone ("self"), or the ranks of an
     mpi4py communicator.  Creating one is collective.
@@ -74,7 +83,7 @@ class Comm:
         self.local_rank: int = LIBRARY.tally_comm_node_rank(handle)
         self.local_size: int = LIBRARY.tally_comm_node_size(handle)
         self.shares: dict[int, float] = {}  # batch share of each active shard(), newest last
-        self.calls = self.share_reads = 0  # tell shard() whether a loop calls collectives, and whether it trains
+        self.share_reads = 0  # tells shard() whether a loop trains
         self.exchanges: list[Any] = []  # the open ones
         self._stall_timeout = stall_timeout
         self._world: World | None = None
@@ -114,7 +123,7 @@ class Comm:
         that has exited, so the world looks for one first, unless the watchdog of an open exchange does."""
         if self.handle is None:
             raise TallyError(f"{description} was called after its communicator was closed")
-        self.calls += 1
+        answer("collective")
         if self._checks_exits and not (self.exchanges and any(map(_has_watchdog, self.exchanges))):
             self.world.barrier()
         LIBRARY.tally_pg_run(self.handle, struct.pack("7i", kind, dtype, operator, root, 0, 0, kind != _BARRIER),
@@ -133,6 +142,8 @@ class Comm:
     def share(self) -> float:
         """This rank's weight in the mean of the current step: 1 / size, unless batches are uneven."""
         self.share_reads += 1
+        if questions:
+            answer("training")
         return next(reversed(self.shares.values()), 1.0 / self.size)
 
     @share.setter
