@@ -1,6 +1,8 @@
 """cases_replicas.py — ranks that should hold one model do, or get an error; correct programs get none."""
 
+import contextlib
 import copy
+import itertools
 
 import torch
 from torch import nn
@@ -32,7 +34,7 @@ def train(model, optimizer, steps):
 
 def test_the_end_of_a_short_job_names_the_hyperparameter():
     for kind, key, cause in (("optimizer", "lr", f"rank {SIZE - 1} has learning rate 0.125 in parameter group 0, but rank 0"),
-                             ("optimizer", "momentum", "momentum 0.125"), ("ddp", "lr", "another learning rate"),
+                             ("optimizer", "momentum", "momentum 0.125"), ("ddp", "lr", "learning rate"),
                              ("signum", "lr", "learning rates that sum to 0.375")):
         model, optimizer, wrapper = wrap(kind, net())
         if IS_LAST:
@@ -59,11 +61,47 @@ def test_step_100_finds_one_changed_value():
     model = nn.Sequential(nn.Linear(6, 7000), nn.Linear(7000, 3))
     _, optimizer, _ = wrap("optimizer", model)
     optimizer.param_groups[0]["lr"] = 1e-5
-    train(model, optimizer, 99)
+    train(model, optimizer, 98)
     model[0].weight.data[0, 1] += IS_LAST
-    with raises(f"after step 100 rank {SIZE - 1} holds different weights than rank 0, first in 0.weight"):
+    train(model, optimizer, 1)
+    with raises(f"after step 99 rank {SIZE - 1} holds different weights than rank 0, first in 0.weight"):
         train(model, optimizer, 1)
+    tally.broadcast_parameters(model)
     optimizer.close()
+
+
+def test_a_model_with_accumulation_is_compared_while_it_trains():
+    model, optimizer, _ = wrap("ddp", net())
+    optimizer.param_groups[0]["lr"] *= 1 + IS_LAST
+    with raises("learning rate 0.6") if hasattr(torch, "compiler") else contextlib.nullcontext():
+        for _ in range(3):
+            optimizer.zero_grad()
+            for _ in range(4):
+                loss_of(model, MINE).backward()
+            optimizer.step()
+    with raises("different weights"):
+        model.close()
+
+
+def test_each_rank_may_add_its_own_noise_for_a_part_of_a_step():
+    generator = torch.Generator().manual_seed(RANK)
+    for kind, order in itertools.product(("optimizer", "ddp"), ("remove step", "step remove", "remove update")):
+        if (kind, order) == ("optimizer", "remove update"):
+            continue
+        model, optimizer, wrapper = wrap(kind, net())
+        optimizer.param_groups[0]["weight_decay"] = 0
+        weight = next(model.parameters())
+        for _ in range(12):
+            noise = .01 * torch.randn(weight.shape, generator=generator)
+            weight.data += noise
+            optimizer.zero_grad()
+            loss_of(model, MINE).backward()
+            for action in order.split():
+                if action == "step":
+                    optimizer.step()
+                else:
+                    weight.data -= noise if action == "remove" else .1 * weight.grad
+        wrapper.close()
 
 
 def test_a_skipped_step_and_local_clipping():
@@ -113,8 +151,13 @@ def test_perturbed_weights_and_renormalized_rows_may_differ():
         model.load_state_dict(before)
         optimizer.step()
     model.close()
-    for kind in "optimizer", "ddp":
-        model, optimizer, wrapper = wrap(kind, nn.Embedding(SIZE, 4, max_norm=.1))
-        model(torch.tensor([RANK])).sum().backward()
-        optimizer.step()
+    for kind in "optimizer", "ddp", "no module":
+        model = type("Table", (nn.Embedding,), {})(SIZE, 4, max_norm=.1)
+        if kind == "no module":
+            optimizer = wrapper = tally.DistributedOptimizer(sgd(model), named_parameters=model.named_parameters())
+        else:
+            model, optimizer, wrapper = wrap(kind, model)
+        for _ in range(11):
+            model(torch.tensor([RANK])).sum().backward()
+            optimizer.step()
         wrapper.close()

@@ -13,7 +13,7 @@ from tally._library import TallyError
 from tally.torch._wrappers._broadcast import broadcast_parameters
 from tally.torch._wrappers._collectives import comm_of
 from tally.torch._wrappers._reducer import Ranks, Reducer
-from tally.torch._wrappers._replica_check import check_of
+from tally.torch._wrappers._replica_check import check_of, watch_optimizers
 from tally.torch._wrappers._shard import leaves
 from tally.torch._wrappers._tracker import Tracker, after_backward
 
@@ -76,6 +76,7 @@ class DistributedDataParallel(torch.nn.Module):
         if overlap is None:
             overlap = ranks.local_size < ranks.size and (self._reducer.method.exact or self._reducer.method.is_vote)
         self._reducer.open(overlap)
+        watch_optimizers()
 
     def forward(self, *inputs: Any, **options: Any) -> Any:
         """Calls the module."""
@@ -129,13 +130,10 @@ class DistributedDataParallel(torch.nn.Module):
 
     def _reduce(self) -> None:
         accumulated, self._queued, self._accumulated = self._accumulated, False, False
-        check = check_of(self._reducer, self.module)
-        if accumulated or not self.require_backward_grad_sync:  # a step's first pass counts: SAM perturbs the weights of the second
-            check.record(self.module.named_parameters())
         if not accumulated:  # as in torch.autograd.grad()
             return
         self._reducer.reduce(keep_local=True)
-        check.count()
+        check_of(self._reducer, self.module).count()
         if self.broadcast_buffers:
             self._broadcast_buffers()
 

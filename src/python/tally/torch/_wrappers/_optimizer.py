@@ -141,9 +141,9 @@ class _Distributed(Wrapper):
                 return None
         if closure is None:
             self._reduce()
+        (check := check_of(self._reducer)).count()
         loss = super().step(*([closure and self._reducing(closure), *arguments] if closure or arguments else []), **options)
-        check_of(self._reducer).record(zip(self._names.values(), self._names), self.param_groups)
-        check_of(self._reducer).count()
+        check.after_step(self)
         return loss
 
     def zero_grad(self, set_to_none: bool = True) -> None:

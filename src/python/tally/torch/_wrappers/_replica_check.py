@@ -1,25 +1,31 @@
 """Checks that ranks which apply the same gradients with their own optimizers have the same weights.
 
-Every 100th step compares all weights.  The others keep a sample, and the end compares the last one: after its last
-step, a program may load another model on one rank.
+A program may perturb each rank's weights for a part of a step.  So steps 10, 100, 200, ... compare the tensors that no rank
+has changed since the optimizer's last step.  The end compares a sample, which must differ both then and after that step:
+a program may finally load another model on one rank.
 """
 
 from __future__ import annotations
 
+import functools
+import gc
+import importlib
 import pathlib
 import re
 import weakref
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+import numpy as np
 import torch
 
 from tally._dist_optimizer import unopened
-from tally._library import LIBRARY
+from tally._library import LIBRARY, TallyError
 from tally.torch._consensus import compare
 from tally.torch._method import REAL_DTYPE
+from tally.torch._wrappers._shard import checksum_of
 
-_EVERY, _SAMPLED_VALUES, _SMALL_MODEL = 100, 128, 1 << 16
+_FIRST, _EVERY, _SAMPLED_TENSORS, _SAMPLED_VALUES = 10, 100, 8, 128
 _checks: weakref.WeakKeyDictionary[Any, ReplicaCheck] = weakref.WeakKeyDictionary()
 
 
@@ -28,63 +34,124 @@ def check_of(reducer: Any, model: Any = None) -> ReplicaCheck:
     return _checks.get(reducer) or _checks.setdefault(reducer, ReplicaCheck(reducer, model))
 
 
+def _after_any_step(optimizer: Any, *_: Any) -> None:
+    for reducer, check in list(_checks.items()):
+        if not reducer.closed and check.follows(optimizer):
+            check.after_step(optimizer)
+
+
+@functools.cache
+def watch_optimizers() -> None:
+    """Lets the checks see the steps of optimizers that are not wrapped."""
+    if hasattr(torch, "compiler"):
+        importlib.import_module("torch.optim.optimizer").register_optimizer_step_post_hook(torch.compiler.disable(_after_any_step))
+
+
+def _renormalized(model: Any) -> set[int]:
+    """The forward pass changes those rows of these tables that this rank looks up.  Without a module, all tables are found."""
+    kinds = torch.nn.Embedding, torch.nn.EmbeddingBag
+    for kind in (classes := list(kinds)):
+        classes += kind.__subclasses__()
+    layers = model.modules() if isinstance(model, torch.nn.Module) else (o for o in gc.get_referrers(*classes) if type(o) in classes)
+    return {id(p) for layer in layers if getattr(layer, "max_norm", None) for p in layer.parameters(False)}
+
+
+def _split(sample: Any) -> dict[str, torch.Tensor]:
+    return dict(zip(sample[0], sample[1].split(list(sample[0].values())))) if sample else {}
+
+
 class ReplicaCheck:
-    """All ranks call :meth:`record` and then :meth:`count` in each step."""
+    """All ranks call :meth:`count` after each reduction.  An ordinary step touches only the sampled tensors."""
 
     is_checked_by_world = True  # so a communicator closes it last, when all ranks have arrived
 
     def __init__(self, reducer: Any, model: Any) -> None:
-        self._comm, self._steps, self._is_mixed = reducer.comm, 0, False
-        # The forward pass changes those rows of these tables that this rank looks up.
-        self._ignored = {id(p) for layer in (model.modules() if isinstance(model, torch.nn.Module) else ())
-                         if getattr(layer, "max_norm", None) for p in layer.parameters(False)}
-        self._addresses: list[int] = []  # of the parameters from which the views were taken
-        self._views: dict[str, torch.Tensor] = {}
-        self._shapes: dict[str, torch.Size] = {}
-        self._next: Any = None  # the shapes, their values and the hyperparameters
-        self._last: Any = None
-        weakref.finalize(reducer, self._views.clear)
+        self._comm, self._reducer, self._is_mixed = reducer.comm, weakref.ref(reducer), False
+        self._steps = self._updated = 0  # the reductions: in all, and until the optimizer's last step
+        self._due, self._checksums, self._ignored = _FIRST, dict[str, bytes](), _renormalized(model)
+        self._optimizers: weakref.WeakKeyDictionary[Any, bool] = weakref.WeakKeyDictionary()
+        self._sampled: dict[str, torch.Tensor] = {}
+        self._addresses: list[int] = []  # from which the views were taken
+        self._views: list[torch.Tensor] = []
+        self._lengths: dict[str, int] = {}
+        self._groups: Iterable[Mapping[str, Any]] = ()
+        self._last: Any = None  # the sample after the last step
+        self._final: Any = None
+        self._release = weakref.finalize(reducer, self._keep_final)
 
-    def record(self, named: Iterable[tuple[str, torch.Tensor]], groups: Iterable[Mapping[str, Any]] = ()) -> None:
-        """Copies the weights of this step, unless an earlier call has.  Local."""
-        if self._next or self._comm.size == 1:
-            return
-        trained = {name: p for name, p in named if p.requires_grad and id(p) not in self._ignored}
-        if (addresses := [p.data_ptr() for p in trained.values()]) != self._addresses:
-            self._views.clear()
-            is_small = sum(p.numel() for p in trained.values()) <= _SMALL_MODEL
-            self._views.update((name, p.detach().view(-1)[::1 if is_small else p.numel() // _SAMPLED_VALUES | 1])
-                               for name, p in trained.items() if p.is_contiguous() and p.device == next(iter(trained.values())).device)
-            self._addresses, self._shapes = addresses, {name: view.shape for name, view in self._views.items()}
-        shapes, parts = self._shapes, list(self._views.values())
-        if (self._steps + 1) % _EVERY == 0:
-            shapes, parts = {name: p.shape for name, p in trained.items()}, [p.detach().cpu().reshape(-1) for p in trained.values()]
-        self._next = shapes, torch.cat(parts or [torch.empty(0)]), [{**group, "params": None} for group in groups]
+    def _trained(self) -> dict[str, torch.Tensor]:
+        reducer: Any = self._reducer()
+        return {name: t.parameter for t, name in reducer.names.items() if t.parameter.requires_grad and id(t.parameter) not in self._ignored}
+
+    def _sample(self) -> Any:
+        if (addresses := [p.data_ptr() for p in self._sampled.values()]) != self._addresses:
+            device = next(iter(self._sampled.values())).device
+            views = {name: p.detach().as_strided([min(p.numel(), _SAMPLED_VALUES)], [max(p.numel() // _SAMPLED_VALUES, 1)])
+                     for name, p in self._sampled.items() if p.device == device}
+            self._addresses, self._views, self._lengths = addresses, list(views.values()), {n: len(v) for n, v in views.items()}
+        return self._lengths, torch.cat(self._views)
+
+    def follows(self, optimizer: Any) -> bool:
+        """Returns whether a plain optimizer updates this model."""
+        if optimizer not in self._optimizers and self._sampled:
+            ours = set(map(id, self._trained().values()))
+            self._optimizers[optimizer] = getattr(optimizer, "_reducer", None) is not self._reducer() and any(
+                id(p) in ours for group in optimizer.param_groups for p in group["params"])
+        return self._optimizers.get(optimizer, False)
+
+    def after_step(self, optimizer: Any) -> None:
+        """Follows an optimizer's step.  Local."""
+        if self._sampled:
+            if 2 * self._steps - self._updated >= self._due or self._checksums:  # the last step before a comparison
+                self._checksums = {name: checksum_of(p) for name, p in self._trained().items()}
+            self._updated, self._groups, self._last = self._steps, optimizer.param_groups, self._sample()
 
     def count(self) -> None:
-        """Ends a step.  Collective."""
-        self._steps, self._last, self._next = self._steps + 1, self._next, None
+        """Follows a reduction.  Collective."""
+        if self._comm.size == 1:
+            return
+        self._steps += 1
         if self._steps == 1:
             features = re.findall(r"(?m)^(?:flags|Features).*", pathlib.Path("/proc/cpuinfo").read_text())[:1]
             processor = repr((features, torch.__config__.show(), torch.get_num_threads()))
             self._is_mixed = not compare(self._comm, "the first step", processor.encode()).same
             self._comm.exchanges.append(self)
-        elif self._steps % _EVERY == 0:
-            self._compare()
+            trained = list(self._trained().items())
+            self._sampled = dict(trained[::len(trained) // _SAMPLED_TENSORS | 1])
+        if not self._updated and self._sampled:  # the program may update the weights itself
+            self._last = self._sample()
+        if self._steps == self._due:
+            trained, checksums, self._checksums = self._trained(), self._checksums, {}
+            self._due += _EVERY - self._due % _EVERY
+            if compare(self._comm, "the comparison of weights", str(len(trained)).encode()).same and trained:
+                changed = np.array([checksums.get(name) != checksum_of(p) for name, p in trained.items()], np.int32)
+                self._compare({name: p for (name, p), is_changed in zip(trained.items(), self._comm.all_reduce(changed))
+                               if not is_changed}, self._updated)
 
-    def _compare(self) -> None:
-        if self._last:
-            (shapes, values, groups), self._last = self._last, None
-            values = (values.real + values.imag if values.is_complex() else values).to("cpu", REAL_DTYPE)
-            settings = "".join(f"{'learning rate' if key == 'lr' else key} {value} in parameter group {i}\n" for i, group in enumerate(groups)
-                               for key, value in group.items() if isinstance(value, (int, float, tuple)))
-            # Muon computes in bfloat16, which other processors round differently.
-            tolerance = 0.05 if self._is_mixed else min(1e-6 * (10 + self._steps), 1e-3)
-            with unopened({}, shapes) as handle:
-                LIBRARY.tally_dist_optimizer_compare(handle, self._comm.handle, values.data_ptr(), tolerance, self._steps, settings.encode())
+    def _compare(self, weights: Mapping[str, torch.Tensor], step: int) -> None:
+        weights = weights or {"nothing": torch.zeros(1, device="cpu")}
+        parts = [part.detach().cpu().reshape(-1) for part in weights.values()]
+        values = torch.cat([part.real + part.imag if part.is_complex() else part for part in parts]).to(REAL_DTYPE)
+        settings = "".join(f"{'learning rate' if key == 'lr' else key} {value} in parameter group {i}\n"
+                           for i, group in enumerate(self._groups) for key, value in group.items() if isinstance(value, (int, float, tuple)))
+        # Muon computes in bfloat16, which other processors round differently.
+        tolerance = 0.05 if self._is_mixed else min(1e-6 * (10 + self._steps), 1e-3)
+        with unopened({}, {name: part.shape for name, part in weights.items()}) as handle:
+            LIBRARY.tally_dist_optimizer_compare(handle, self._comm.handle, values.data_ptr(), tolerance, step, settings.encode())
+
+    def _keep_final(self) -> None:
+        """Keeps no parameter alive."""
+        self._final = self._sample() if self._sampled else None
+        self._sampled, self._views, self._groups = {}, [], [{**group, "params": None} for group in self._groups]
 
     def close(self) -> None:
-        """Compares the last step.  Collective."""
+        """Compares the samples.  Collective."""
+        self._release()
         if self in self._comm.exchanges:
             self._comm.exchanges.remove(self)
-            self._compare()
+            try:
+                self._compare(_split(self._final), self._steps)
+            except TallyError as error:
+                if error.status != TallyError.MISMATCH:
+                    raise
+                self._compare(_split(self._last), self._steps)
