@@ -116,8 +116,8 @@ class ReplicaCheck:
             processor = repr((features, torch.__config__.show(), torch.get_num_threads()))
             self._is_mixed = not compare(self._comm, "the first step", processor.encode()).same
             self._comm.exchanges.append(self)
-            trained = list(self._trained().items())
-            self._sampled = dict(trained[::len(trained) // _SAMPLED_TENSORS | 1])
+            named = list(self._trained().items())
+            self._sampled = dict(named[::len(named) // _SAMPLED_TENSORS | 1])
         if not self._updated and self._sampled:  # the program may update the weights itself
             self._last = self._sample()
         if self._steps == self._due:
