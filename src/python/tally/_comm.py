@@ -30,7 +30,7 @@ _OPERATORS = {"sum": 0, "mean": 1, "product": 2, "min": 3, "max": 4}
 _NUMPY_TYPES = ("float32", "float64", "int32", "int64")
 _INTEGERS = (int, np.integer, np.bool_)
 _name_of = functools.cache(str)  # NumPy takes microseconds to build the name of a dtype
-_address_of = (ctypes.c_char * 0).from_buffer  # of writable numbers; faster than ndarray.ctypes
+_address_of: Any = (ctypes.c_char * 0).from_buffer  # of writable numbers; faster than ndarray.ctypes
 
 
 def _in_place(value: Any, collective: Callable[[np.ndarray, str], None]) -> Any:
