@@ -150,8 +150,8 @@ tally_status tally_sync_summarize(tally_sync *s, tally_real *const *tensors,
                                   const tally_real *const *earlier,
                                   const double *weights, double *summary)
 {
-    s->inputs = (sync_inputs){tensors, earlier, weights};
     TALLY_TRY(select_pass(s, earlier));
+    s->inputs = (sync_inputs){tensors, earlier, weights};
     for (size_t i = 0; i < s->layout.count; i++)
         if (!s->in_step || !s->ready[i]) measure(s, i, input_of(s->inputs, i));
     s->summary[0] = s->in_step;
@@ -162,12 +162,13 @@ tally_status tally_sync_summarize(tally_sync *s, tally_real *const *tensors,
 
 int tally_sync_is_table(const tally_sync *s, size_t i)
 {
+    if (!s->inputs.values || i >= s->layout.count || !is_ordinary(s->summary[1 + 2 * i]))
+        return 0;
     const tally_tensor *t = &s->layout.tensors[i];
     const size_t rows = t->shape[0], width = t->shape[1];
     const tally_real *v = s->inputs.values[i];
     size_t unused = 0;
 
-    if (!is_ordinary(s->summary[1 + 2 * i])) return 0;
     if (t->dimensions != 2 || rows < MIN_TABLE_ROWS) return -1;
     /* A penalty on the weights reaches every row. */
     const double small = sum_magnitudes(v, NULL, t->span.count) / (double)rows / 16;
@@ -304,14 +305,11 @@ static tally_status drop(tally_sync *s, double rate, bool has_sent, bool has_ove
     return TALLY_OK;
 }
 
-tally_status tally_sync_complete(tally_sync *s, double rate, const double *summary,
-                                 tally_sync_result kind, double scale)
+static tally_status complete(tally_sync *s, double rate, const double *summary,
+                             tally_sync_result kind, double scale)
 {
     const double *all = summary + 1;
 
-    if (!s->inputs.values)
-        return TALLY_FAIL(OPTION,
-                          "no step is in progress: call tally_sync_summarize first");
     if (kind == TALLY_SYNC_REPEAT || kind == TALLY_SYNC_OVERFLOW)
         return drop(s, rate, summary[0] > 0, kind == TALLY_SYNC_OVERFLOW);
     if (s->is_exact && !s->in_step && !s->inputs.earlier && !(scale < 1 || scale > 1))
@@ -332,6 +330,19 @@ tally_status tally_sync_complete(tally_sync *s, double rate, const double *summa
     return TALLY_OK;
 }
 
+tally_status tally_sync_complete(tally_sync *s, double rate, const double *summary,
+                                 tally_sync_result kind, double scale)
+{
+    if (!s->inputs.values)
+        return TALLY_FAIL(OPTION,
+                          "no step is in progress: call tally_sync_summarize first");
+    const tally_status status = complete(s, rate, summary, kind, scale);
+
+    s->inputs = (sync_inputs){0};
+    return status;
+}
+
+/* The summary cannot travel with the gradients: it decides whether they are sent, and with which state. */
 tally_status tally_sync_reduce(tally_sync *s, double rate, tally_real *const *tensors,
                                const double *weights)
 {
