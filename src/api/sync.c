@@ -326,8 +326,14 @@ tally_status tally_sync_ready(tally_sync *s, size_t i)
                           layout->tensors[i].name);
     TALLY_TRY(sync_mark_ready(s, i));
     TALLY_TRY(sync_guard(s, tally_poll(s->comm)));
-    s->spent.exchange += tally_now(s->comm) - begin;
+    sync_count_exchange(s, begin);
     return TALLY_OK;
+}
+
+void sync_count_exchange(tally_sync *s, double begin)
+{
+    if (s->last_ended <= 0) s->last_ended = begin;
+    s->spent.exchange += tally_now(s->comm) - begin;
 }
 
 tally_status sync_end_step(tally_sync *s, double begin)

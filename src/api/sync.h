@@ -83,6 +83,9 @@ tally_status sync_mark_ready(tally_sync *s, size_t i);
 tally_status sync_reduce_in_place(tally_sync *s, double rate,
                                   tally_real *const *tensors, const double *weights);
 
+/* Records the time since `begin` as that of the exchange. */
+void sync_count_exchange(tally_sync *s, double begin);
+
 /* Records a step whose last wait for the other ranks began at time `begin`. */
 tally_status sync_end_step(tally_sync *s, double begin);
 

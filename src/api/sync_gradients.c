@@ -130,6 +130,7 @@ tally_status tally_sync_send(tally_sync *s, double rate, size_t count,
                              const tally_real *const *earlier, const double *weights)
 {
     const sync_inputs in = {tensors, earlier, weights};
+    const double begin = tally_now(s->comm);
     tally_real *g;
 
     if (s->bucket_count < 2) return TALLY_OK;
@@ -143,7 +144,9 @@ tally_status tally_sync_send(tally_sync *s, double rate, size_t count,
         if (!s->in_step) TALLY_TRY(tally_sync_begin(s, rate, &g));
         TALLY_TRY(send(s, i, input_of(in, k)));
     }
-    return s->in_step ? sync_guard(s, tally_poll(s->comm)) : TALLY_OK;
+    if (s->in_step) TALLY_TRY(sync_guard(s, tally_poll(s->comm)));
+    sync_count_exchange(s, begin);
+    return TALLY_OK;
 }
 
 tally_status tally_sync_summarize(tally_sync *s, tally_real *const *tensors,
@@ -162,7 +165,8 @@ tally_status tally_sync_summarize(tally_sync *s, tally_real *const *tensors,
 
 int tally_sync_is_table(const tally_sync *s, size_t i)
 {
-    if (!s->inputs.values || i >= s->layout.count || !is_ordinary(s->summary[1 + 2 * i]))
+    if (!s->inputs.values || i >= s->layout.count ||
+        !is_ordinary(s->summary[1 + 2 * i]))
         return 0;
     const tally_tensor *t = &s->layout.tensors[i];
     const size_t rows = t->shape[0], width = t->shape[1];
@@ -280,6 +284,7 @@ static void store_results(tally_sync *s, const double *all, tally_sync_result ki
 /* Sends what is left: zeros if the result is not wanted. */
 static tally_status exchange(tally_sync *s, double rate, bool is_wanted, bool is_table)
 {
+    const double begin = tally_now(s->comm);
     tally_real *g;
 
     if (!s->in_step) TALLY_TRY(tally_sync_begin(s, rate, &g));
@@ -290,7 +295,9 @@ static tally_status exchange(tally_sync *s, double rate, bool is_wanted, bool is
         if (!s->ready[i])
             TALLY_TRY(send(s, i, omits ? (sync_input){0} : input_of(s->inputs, i)));
     }
-    return tally_sync_finish(s, &g);
+    TALLY_TRY(
+        sync_guard(s, gradient_sync_finish_into(&s->gradient, s->gradient.buffer)));
+    return sync_end_step(s, fmax(begin, s->began));
 }
 
 static tally_status drop(tally_sync *s, double rate, bool has_sent, bool has_overflowed)
@@ -355,11 +362,13 @@ tally_status tally_sync_reduce(tally_sync *s, double rate, tally_real *const *te
     if (!s->passes.count) return sync_reduce_in_place(s, rate, tensors, weights);
     const tally_aggregate_ops *rule = s->exchange.aggregator.ops;
     const bool is_robust = s->returns_signs || (rule && rule->robust);
+    const double begin = tally_now(s->comm);
     double *sums = s->summary + n;
 
     TALLY_TRY(tally_sync_summarize(s, tensors, NULL, weights, sums));
     TALLY_TRY(
         sync_guard(s, tally_all_reduce(s->comm, sums, n, TALLY_FLOAT64, TALLY_ADD)));
+    sync_count_exchange(s, begin);
     for (size_t i = 0; i < n; i++)
         total += sums[i];
     return tally_sync_complete(
