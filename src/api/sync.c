@@ -261,9 +261,11 @@ static tally_status agree_on_state(tally_sync *s)
     TALLY_TRY(tally_program_state_agree(&s->settings, s->comm, &s->step, &has_changed));
     if (has_changed) TALLY_TRY(open_exchange(s));
     if (!s->passes.count) return TALLY_OK;
-    /* The ranks must also agree on the magnitudes, which differ if only some have restored them. */
-    const uint64_t hash =
-        XXH3_64bits(s->passes.at[PASS_MAGNITUDES], s->passes.bytes[PASS_MAGNITUDES]);
+    /* The ranks must also agree on their passes, which differ if only some have restored them. */
+    uint64_t hash = ((sync_pass *)s->passes.at[PASS_CURRENT])->lag;
+
+    for (size_t k = PASS_MAGNITUDES; k <= PASS_SCHEDULE; k++)
+        hash = XXH3_64bits_withSeed(s->passes.at[k], s->passes.bytes[k], hash);
     uint64_t range[] = {hash, ~hash};
 
     TALLY_TRY(tally_merge_min_pair(s->comm, range));

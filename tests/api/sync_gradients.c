@@ -253,6 +253,39 @@ Test(sync_gradients, an_unused_tensor_and_an_overflow_leave_the_state_alone)
                            &(method){"compression", "sign:block=8"}));
 }
 
+/* The state of step 1 has just been cleared by a change of scale, and only rank 0 restores it. */
+static tally_status check_one_restores(tally_comm *c, void *m)
+{
+    loop l;
+    void *bytes;
+    size_t size;
+
+    TALLY_TRY(open_loop(&l, c, m));
+    TALLY_TRY(pass(&l, m, 0, 1e6));
+    TALLY_TRY(pass(&l, m, 1, 1));
+    TALLY_TRY(tally_sync_save(l.s, &bytes, &size));
+    tally_sync_close(l.s);
+    TALLY_TRY(open_loop(&l, c, m));
+    if (c->rank == 0) TALLY_TRY(tally_sync_restore(l.s, bytes, size));
+    free(bytes);
+    for (int step = 2; step < 5; step++)
+        TALLY_TRY(pass(&l, m, step, 1));
+    double most = norm(&l);
+
+    TALLY_TRY(tally_all_reduce(c, &most, 1, TALLY_FLOAT64, TALLY_LARGEST));
+    cr_expect(most <= norm(&l));
+    expect_fail(tally_sync_complete(l.s, 0, l.summary, TALLY_SYNC_MEAN, 1), OPTION,
+                "no step is in progress");
+    cr_expect(eq(int, tally_sync_is_table(l.s, 0), 0));
+    tally_sync_close(l.s);
+    return TALLY_OK;
+}
+
+Test(sync_gradients, ranks_agree_if_only_one_restores)
+{
+    for_each_method(check_one_restores);
+}
+
 static tally_status check_old_overflow(tally_comm *c, void *m)
 {
     const tally_real earlier[SIZE] = {(tally_real)NAN}, *both[] = {earlier, NULL};
