@@ -336,6 +336,24 @@ def test_a_gradient_that_is_discarded_for_one_of_two_optimizers():
         assert torch.equal(*results), interface
 
 
+def test_two_optimizers_resume_exactly():
+    for order in (0, 1), (1, 0):
+        saved, results = None, []
+        for steps in range(1, 8), range(4, 8):
+            net, _ = runner_with_groups(model := Pair(), METHODS["top-k"], find_unused_parameters=True)
+            optimizers = [adam(model.parts[k]) for k in order]
+            for owner, state in zip([model, *optimizers], saved or ()):
+                owner.load_state_dict(state)
+            for step in steps:
+                if step == 4 and not saved:
+                    saved = copy.deepcopy([owner.state_dict() for owner in (model, *optimizers)])
+                for optimizer in optimizers:
+                    model.zero_grad()
+                    train(lambda tokens: net(tokens, (1, 1)), optimizer, [step])
+            results.append(weights(model))
+        assert torch.equal(*results), order
+
+
 def test_gradients_keep_their_scale_and_tables_have_records():
     folder = pathlib.Path(tally.torch.broadcast_object(tempfile.mkdtemp(dir=sys.argv[1])))
     net, optimizer = optimizer_wrapper(model := classifier(), {"exchange": "vote", "output": str(folder / "run")})
