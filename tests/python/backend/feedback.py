@@ -354,6 +354,19 @@ def test_two_optimizers_resume_exactly():
         assert torch.equal(*results), order
 
 
+def test_a_resized_parameter_is_refused():
+    model, optimizer = optimizer_wrapper(nn.Linear(8, 8), METHODS["top-k"])
+    model.weight.data = torch.ones(2, 8)
+    model.weight.grad = torch.ones(2, 8)
+    try:
+        optimizer.step()
+    except tally.TallyError as error:
+        assert "has changed its size" in str(error), error
+    else:
+        raise AssertionError("the step has read beyond the gradient")
+    optimizer.close()
+
+
 def test_gradients_keep_their_scale_and_tables_have_records():
     folder = pathlib.Path(tally.torch.broadcast_object(tempfile.mkdtemp(dir=sys.argv[1])))
     net, optimizer = optimizer_wrapper(model := classifier(), {"exchange": "vote", "output": str(folder / "run")})

@@ -186,7 +186,7 @@ class Reducer:
         if self.overlap and tracker in self._members[0] and tracker not in self.sent and (values := self._values(tracker)) is not None:
             self.sent[tracker] = tracker.passes, values.clone() if self._verifies else None
             segment, i = self.segments[0], self._members[0][tracker]
-            segment.addresses[i], segment.weights = values.data_ptr(), np.broadcast_to(self._weight(tracker), len(segment.addresses))
+            segment.addresses[i], segment.weights = segment.address(i, values), np.broadcast_to(self._weight(tracker), len(segment.addresses))
             segment.send(np.array([i]))
             segment.addresses[i] = 0
 
@@ -249,12 +249,12 @@ class Reducer:
     def _complete(self, segment: Segment, trackers: Iterable[Tracker], weights: Mapping[Tracker, float], comm: Comm) -> None:
         """Reduces the gradients that have a weight, if possible where they are."""
         addresses, copies = [], []
-        for tracker in trackers:
+        for i, tracker in enumerate(trackers):
             grad = tracker.parameter.grad if tracker in weights else None
             if grad is not None and not (grad.dtype is REAL_DTYPE and is_host_memory(grad) and tracker.parameter.is_contiguous()):
                 copies.append(gradient_of(tracker.parameter))
                 grad = copies[-1].values
-            addresses.append(0 if grad is None else grad.data_ptr())
+            addresses.append(0 if grad is None else segment.address(i, grad))
         segment.addresses[:-2], segment.weights = addresses, np.array([*(weights.get(t, 0.0) for t in trackers), 0.0, 0.0])
         segment.complete(lambda sums: self.method.exact and not self.overlap or comm.all_reduce(sums.numpy()))
         for vector in copies:
