@@ -85,7 +85,8 @@ TALLY_API tally_status tally_sync_finish(tally_sync *s, tally_real **agreed);
  *
  * Unlike with begin and finish, the error feedback keeps no spike, follows a lasting change of
  * scale, and is left alone for a tensor that is zero on all ranks.  Where it would keep a value
- * that is not finite, all results are NaN instead.
+ * that is not finite, all results are NaN instead.  For this, an all-reduce of 16 bytes per tensor
+ * precedes an exchange with error feedback; the ledger does not count it.
  *
  * Returns TALLY_OPTION between begin and finish.  Collective. */
 TALLY_API tally_status tally_sync_reduce(tally_sync *s, double rate,
@@ -101,7 +102,8 @@ TALLY_API tally_status tally_sync_reduce(tally_sync *s, double rate,
  *           1 + 2 i is 0 if tensor i is unused, and not finite if it has overflowed.
  * scale     multiplies the results, unless they are signs
  *
- * summarize takes all tensors, and borrows its arrays until complete has replaced them. */
+ * send and summarize are local, but the first step must not use send.  summarize takes all
+ * tensors, and borrows its arrays until complete returns.  All ranks pass the same `kind`. */
 typedef enum tally_sync_result {
     TALLY_SYNC_MEAN,
     TALLY_SYNC_SIGNS,        /* numbers are scaled to the size of signs */
@@ -122,7 +124,7 @@ TALLY_API tally_status tally_sync_complete(tally_sync *s, double rate,
                                            const double *summary,
                                            tally_sync_result kind, double scale);
 
-/* After summarize: 1 if two thirds of the rows of tensor i have next to no gradient, as in an
+/* Before complete: 1 if two thirds of the rows of tensor i have next to no gradient, as in an
  * embedding table, which a vote learns badly; -1 if not; 0 if it has no gradient.  Local. */
 TALLY_API int tally_sync_is_table(const tally_sync *s, size_t i);
 
