@@ -455,6 +455,22 @@ def test_a_stored_vote_keeps_its_method():
         assert torch.equal(weights(resumed), weights(model)), exchange
 
 
+def test_a_stored_table_keeps_its_blocks():
+    """Release 1.1 had blocks of 64 whatever the width, and did not store that."""
+    net, optimizer = optimizer_wrapper(model := classifier(), METHODS["vote"])
+    optimizer._reducer.segments[0]._open([0], 64)
+    optimizer._reducer.segments[0]._used[:] = True
+    train(net, optimizer, range(3))
+    saved = copy.deepcopy((model.state_dict(), optimizer.state_dict()))
+    next(part for part in saved[1].values() if isinstance(part, dict) and "block" in part).pop("block")
+    train(net, optimizer, range(3, 6))
+    net, optimizer = optimizer_wrapper(resumed := classifier(), METHODS["vote"])
+    resumed.load_state_dict(saved[0])
+    optimizer.load_state_dict(saved[1])
+    train(net, optimizer, range(3, 6))
+    assert torch.equal(weights(resumed), weights(model))
+
+
 def test_residuals_of_release_1_0_keep_their_unit():
     """That release passed the learning rate to the exchange."""
     model = nn.Linear(16, 1, bias=False)
