@@ -4,7 +4,6 @@
 
 #include "api/sync.h"
 #include "base/declaration.h"
-#include "comm/collective/blocking.h"
 #include "comm/collective/butterfly/merge.h"
 #include "comm/comm.h"
 #include "comm/monitor/survey.h"
@@ -16,7 +15,6 @@
 #include "plan/request/names.h"
 #include "plan/request/settings.h"
 #include "run/auto/auto.h"
-#include "run/config/config.h"
 #include "run/health/replicas.h"
 #include "run/internals.h"
 #include "train/common/observer.h"

@@ -1,20 +1,19 @@
 /* gradient.c — what both drivers do in a step: hand the program's gradient to the trainer, and log. */
 
 #include "api/dist_optimizer/dist_optimizer.h"
+#include "kernels/vector/arrays.h"
 #include "run/accounting.h"
-
-#include <string.h>
 
 tally_status dist_copy_gradient(const tally_dist_optimizer *o, double factor,
                                 tally_real *g, tally_listener listener,
                                 tally_score *score)
 {
     const tally_span all = {0, o->objective.layout.length};
-    const tally_real *from = o->g, scale = (tally_real)factor;
 
-    if (!from) memset(g, 0, dist_vector_bytes(o));
-    for (size_t i = 0; from && i < all.count; i++)
-        g[i] = scale * from[i];
+    if (o->g)
+        tally_vector_scale((tally_real)factor, o->g, all.count, g);
+    else
+        tally_vector_zero(all.count, g);
     score->count++;
     return listener.ready ? listener.ready(listener.context, all) : TALLY_OK;
 }

@@ -10,7 +10,6 @@
 #include "comm/collective/blocking.h"
 #include "comm/collective/butterfly/merge.h"
 #include "comm/progress.h"
-#include "run/config/config.h"
 #include "run/setup/setup.h"
 #include "train/other/local/mix.h"
 #include "train/server/store/store.h"

@@ -7,6 +7,7 @@
 #include "api/dist_optimizer/dist_optimizer.h"
 #include "comm/monitor/watch.h"
 #include "run/health/replicas.h"
+#include "train/common/learner/learner.h"
 #include "train/other/local/mix.h"
 #include "train/synchronous/report.h"
 
@@ -20,7 +21,8 @@ static tally_status gradient(tally_objective *f, const tally_real *w, tally_samp
 {
     const tally_dist_optimizer *o = f->inner;
 
-    if (o->g && w != o->run.w && memcmp(w, o->run.w, dist_vector_bytes(o)) != 0)
+    if (o->g && w != o->run.learner->w &&
+        memcmp(w, o->run.learner->w, dist_vector_bytes(o)) != 0)
         return TALLY_FAIL(UNSUPPORTED,
                           "optimizer %s needs the gradient at another point than the "
                           "weights, which a program with its own loop does not compute",
@@ -54,6 +56,7 @@ static tally_status open(tally_dist_optimizer *o)
                           "mix %s chooses the samples of each rank, which a program "
                           "with its own loop does itself: use mix outer",
                           o->run.mix.ops->about.name);
+    run_settings(&o->run)->resolved->census = 0; /* gradient checks every value */
     o->ops.gradient = gradient;
     o->run.after_step = after_step;
     return TALLY_OK;
@@ -69,12 +72,21 @@ static tally_status check_weights(tally_dist_optimizer *o, tally_real *w)
     return replicas_check_program(&r, rates);
 }
 
+/* Without a mix, the ranks agree on a step before they apply it, so w is updated in place. */
 static tally_status step(tally_dist_optimizer *o, tally_real *w)
 {
-    memcpy(o->run.w, w, dist_vector_bytes(o));
+    const bool in_place = o->trainer.started && !o->finishing && !o->run.mix.ops->mix;
+
+    if (in_place)
+        o->run.learner->w = w;
+    else
+        memcpy(o->run.w, w, dist_vector_bytes(o));
     o->run.schedule.rate = o->lr;
-    TALLY_TRY(coroutine_resume(&o->trainer));
-    memcpy(w, o->run.w, dist_vector_bytes(o));
+    const tally_status status = coroutine_resume(&o->trainer);
+
+    o->run.learner->w = o->run.w;
+    TALLY_TRY(status);
+    if (!in_place) memcpy(w, o->run.w, dist_vector_bytes(o));
     o->lr_sum += o->lr;
     const bool is_due = o->run.step % o->run.options->replica_every == 0 &&
                         !tally_mix_differs(&o->run.mix, o->run.step);
@@ -84,18 +96,15 @@ static tally_status step(tally_dist_optimizer *o, tally_real *w)
 
 static tally_status check_step_counts(tally_dist_optimizer *o)
 {
-    uint64_t first, other;
+    const uint64_t *steps = (const void *)o->arrivals.all;
 
     TALLY_TRY(tally_gather_wait(&o->arrivals));
-    memcpy(&first, o->arrivals.all, sizeof first);
-    for (int rank = 1; rank < o->comm->size; rank++) {
-        memcpy(&other, o->arrivals.all + (size_t)rank * sizeof other, sizeof other);
-        if (other != first)
+    for (int rank = 1; rank < o->comm->size; rank++)
+        if (steps[rank] != steps[0])
             return TALLY_FAIL(MISMATCH,
                               "rank 0 took %" PRIu64 " steps and rank %d took %" PRIu64
                               ": all ranks must take the same number",
-                              first, rank, other);
-    }
+                              steps[0], rank, steps[rank]);
     return TALLY_OK;
 }
 

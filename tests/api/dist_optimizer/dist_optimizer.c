@@ -658,6 +658,30 @@ static tally_status misuse(tally_comm *c, void *context)
     return TALLY_OK;
 }
 
+static tally_status diverge_late(tally_comm *c, void *context)
+{
+    tally_real w[LENGTH], before[LENGTH], g[LENGTH] = {0};
+    tally_dist_optimizer *o;
+
+    expect_ok(open_optimizer(&o, c, context, w));
+    expect_ok(take_steps(o, c->rank, 3, w));
+    memcpy(before, w, sizeof w);
+    if (c->rank == 1) g[LENGTH - 1] = (tally_real)INFINITY;
+    expect_fail(tally_dist_optimizer_step(o, lr, g, w), DIVERGED, "rank 1");
+    for (size_t i = 0; i < LENGTH; i++)
+        cr_assert(fabs((double)(w[i] - before[i])) <= 0);
+    tally_dist_optimizer_close(o);
+    return TALLY_OK;
+}
+
+Test(dist_optimizer, a_step_that_diverges_leaves_the_weights)
+{
+    options adamw = {"optimizer", "adamw"}, rounds = {"mix", "outer:every=4"};
+
+    expect_ok(tally_launch("sim:ranks=2", diverge_late, adamw));
+    expect_ok(tally_launch("sim:ranks=2", diverge_late, rounds));
+}
+
 Test(dist_optimizer, reports_misuse)
 {
     expect_ok(tally_launch("sim:ranks=2", misuse, NULL));
