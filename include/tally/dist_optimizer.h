@@ -143,6 +143,11 @@ TALLY_API tally_status tally_dist_optimizer_open(tally_dist_optimizer *o,
 TALLY_API tally_status tally_dist_optimizer_step(tally_dist_optimizer *o, double lr,
                                                  const tally_real *g, tally_real *w);
 
+/* Whether the next step only applies this rank's gradient: it is within a round of mix outer,
+ * with the optimizer sgd, without groups, and is not logged.  A program may then update its weights
+ * itself, and pass NULL as g and w.  The next step that gets w checks that it is finite.  Local. */
+TALLY_API bool tally_dist_optimizer_is_local(const tally_dist_optimizer *o);
+
 /* Takes a step without a gradient that ends the round like the last one of a run (option
  * mix.last), so that all ranks have the same w.  Training may continue, with the state of
  * the outer optimizer.  Returns TALLY_UNSUPPORTED without averaged rounds.  Collective. */

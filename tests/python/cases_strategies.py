@@ -54,6 +54,20 @@ def test_local_sgd_and_diloco_follow_their_definitions():
         expect_close(weights(model), common)
 
 
+def test_local_steps_are_those_of_the_optimizer_and_do_not_hide_divergence():
+    for steps in 3, 4:  # close() or step() ends the round
+        reference, model = net(), net()
+        optimizer = tally.DiLoCo(torch.optim.AdamW(model.parameters(), .3), model, 4)
+        train(reference, torch.optim.AdamW(reference.parameters(), .3), range(2))
+        train(model, optimizer, range(2))
+        assert torch.equal(weights(model), weights(reference))
+        if RANK == SIZE - 1:
+            model[0].bias.register_hook(lambda grad: grad * torch.nan)
+        with raises(f"rank {SIZE - 1}: the loss of step 4 is nan"):
+            train(model, optimizer, range(2, steps))
+            optimizer.close()
+
+
 def test_signum_follows_its_definition():
     reference, model = net(), net(RANK)
     model.unused = nn.Parameter(torch.ones(3))

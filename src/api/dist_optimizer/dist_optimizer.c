@@ -237,6 +237,8 @@ tally_status tally_dist_optimizer_step(tally_dist_optimizer *o, double lr,
                           "the learning rate must be finite and not negative, "
                           "but is %g",
                           lr);
+    if (!w && (g || !tally_dist_optimizer_is_local(o)))
+        return TALLY_FAIL(OPTION, "this step needs the weights, but w is NULL");
     o->g = g;
     o->lr = lr;
     o->run.mix.terms.steps = o->run.steps; /* a merge has changed it */

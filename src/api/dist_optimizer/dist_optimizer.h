@@ -45,6 +45,8 @@ struct tally_dist_optimizer {
     coroutine trainer;
     tally_gather arrivals; /* of the ranks at finish */
     bool finishing;
+    bool
+        was_local; /* the last step got no weights, so nothing has checked its update */
     double lr_sum; /* of the synchronous steps since open */
 
     /* The arguments of the current call; borrowed. */
@@ -67,7 +69,7 @@ tally_status dist_resolve_options(tally_dist_optimizer *o);
 /* Logs the time and the bytes so far, if this step is due.  Local. */
 tally_status dist_log_step(const tally_run *run);
 
-/* g <- factor * o->g, and tells the listener. */
+/* g <- factor * o->g unless g is NULL, and tells the listener. */
 tally_status dist_copy_gradient(const tally_dist_optimizer *o, double factor,
                                 tally_real *g, tally_listener listener,
                                 tally_score *score);

@@ -10,9 +10,9 @@ tally_status dist_copy_gradient(const tally_dist_optimizer *o, double factor,
 {
     const tally_span all = {0, o->objective.layout.length};
 
-    if (o->g)
+    if (g && o->g)
         tally_vector_scale((tally_real)factor, o->g, all.count, g);
-    else
+    else if (g)
         tally_vector_zero(all.count, g);
     score->count++;
     return listener.ready ? listener.ready(listener.context, all) : TALLY_OK;

@@ -10,6 +10,7 @@
 #include "train/common/learner/learner.h"
 #include "train/other/local/mix.h"
 #include "train/synchronous/report.h"
+#include "train/trainer.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -21,6 +22,7 @@ static tally_status gradient(tally_objective *f, const tally_real *w, tally_samp
 {
     const tally_dist_optimizer *o = f->inner;
 
+    if (!w) return dist_copy_gradient(o, 0, NULL, listener, score);
     if (o->g && w != o->run.learner->w &&
         memcmp(w, o->run.learner->w, dist_vector_bytes(o)) != 0)
         return TALLY_FAIL(UNSUPPORTED,
@@ -28,7 +30,8 @@ static tally_status gradient(tally_objective *f, const tally_real *w, tally_samp
                           "weights, which a program with its own loop does not compute",
                           o->run.options->rule);
     /* The trainer recognizes divergence by the loss, and a vote would hide it. */
-    if (o->g && !tally_all_finite(o->g, f->layout.length))
+    if ((o->g && !tally_all_finite(o->g, f->layout.length)) ||
+        (o->was_local && !tally_all_finite(w, f->layout.length)))
         score->loss_sum = (double)NAN;
     return dist_copy_gradient(o, s.weight, g, listener, score);
 }
@@ -75,7 +78,8 @@ static tally_status check_weights(tally_dist_optimizer *o, tally_real *w)
 /* Without a mix, the ranks agree on a step before they apply it, so w is updated in place. */
 static tally_status step(tally_dist_optimizer *o, tally_real *w)
 {
-    const bool in_place = o->trainer.started && !o->finishing && !o->run.mix.ops->mix;
+    const bool in_place =
+        !w || (o->trainer.started && !o->finishing && !o->run.mix.ops->mix);
 
     if (in_place)
         o->run.learner->w = w;
@@ -85,6 +89,7 @@ static tally_status step(tally_dist_optimizer *o, tally_real *w)
     const tally_status status = coroutine_resume(&o->trainer);
 
     o->run.learner->w = o->run.w;
+    o->was_local = !w;
     TALLY_TRY(status);
     if (!in_place) memcpy(w, o->run.w, dist_vector_bytes(o));
     o->lr_sum += o->lr;
@@ -92,6 +97,16 @@ static tally_status step(tally_dist_optimizer *o, tally_real *w)
                         !tally_mix_differs(&o->run.mix, o->run.step);
 
     return is_due || o->finishing ? check_weights(o, w) : TALLY_OK;
+}
+
+bool tally_dist_optimizer_is_local(const tally_dist_optimizer *o)
+{
+    const tally_run *run = &o->run;
+
+    return run->mix.ops == &tally_mix_outer && !run->mix.group &&
+           tally_provides(&run->rule.ops->about, NULL, "plain_sgd") &&
+           !tally_mix_outer.meets(&run->mix, run->step + 1) &&
+           !tally_trainer_shows(run, run->step + 1);
 }
 
 static tally_status check_step_counts(tally_dist_optimizer *o)

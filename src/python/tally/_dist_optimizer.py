@@ -81,11 +81,11 @@ class FlatOptimizer:
             self.free()
             raise
 
-    def step(self, lr: float, gradient: np.ndarray | None) -> None:
-        """Updates ``weights`` with this rank's gradient, a vector like it; ``None`` is zeros."""
+    def step(self, lr: float, gradient: np.ndarray | None, is_local: bool = False) -> None:
+        """Updates ``weights`` with this rank's gradient, a vector like it; ``None`` is zeros.  Only counts a local step."""
         try:
             LIBRARY.tally_dist_optimizer_step(self.handle, lr, None if gradient is None else gradient.ctypes.data,
-                                              self.weights.ctypes.data)
+                                              None if is_local else self.weights.ctypes.data)
         except TallyError as error:
             self.failed = error.status not in (TallyError.OPTION, TallyError.MISMATCH)
             raise

@@ -149,6 +149,7 @@ _PLAIN: dict[str, tuple[type | None, tuple[type, ...]]] = {
     "tally_sync_steps": (ctypes.c_uint64, (_POINTER,)),
     "tally_sync_close": (None, (_POINTER,)),
     "tally_dist_optimizer_watch": (None, (_POINTER, STALLED, _POINTER)),
+    "tally_dist_optimizer_is_local": (ctypes.c_bool, (_POINTER,)),
     "tally_dist_optimizer_close": (None, (_POINTER,)),
 }
 

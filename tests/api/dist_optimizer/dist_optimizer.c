@@ -607,6 +607,47 @@ Test(dist_optimizer, training_continues_after_a_merge)
     expect_ok(tally_launch("sim:ranks=2", merge_twice, NULL));
 }
 
+static tally_status apply_own_updates(tally_comm *c, void *context)
+{
+    tally_real w[LENGTH], expected[LENGTH], g[LENGTH];
+    tally_dist_optimizer *o;
+
+    expect_ok(train(c, context, 14, expected));
+    expect_ok(open_optimizer(&o, c, context, w));
+    for (int step = 1; step <= 14; step++) {
+        cr_assert(tally_dist_optimizer_is_local(o) == (step % 4 != 0));
+        if (step % 4 == 0) {
+            expect_fail(tally_dist_optimizer_step(o, lr, NULL, NULL), OPTION, "needs");
+            expect_ok(take_steps(o, c->rank, 1, w));
+            continue;
+        }
+        differentiate(c->rank, w, lr, g);
+        for (size_t i = 0; i < LENGTH; i++)
+            w[i] -= g[i];
+        expect_fail(tally_dist_optimizer_step(o, lr, g, NULL), OPTION, "needs");
+        expect_ok(tally_dist_optimizer_step(o, lr, NULL, NULL));
+    }
+    expect_ok(tally_dist_optimizer_finish(o, w));
+    for (size_t i = 0; i < LENGTH; i++)
+        cr_assert(fabs((double)(w[i] - expected[i])) < 1e-6);
+    tally_dist_optimizer_close(o);
+
+    expect_ok(open_optimizer(&o, c, context, w));
+    if (c->rank == 1) w[LENGTH - 1] = (tally_real)NAN;
+    expect_ok(tally_dist_optimizer_step(o, lr, NULL, NULL));
+    expect_fail(tally_dist_optimizer_finish(o, w), DIVERGED, "rank 1");
+    tally_dist_optimizer_close(o);
+    return TALLY_OK;
+}
+
+Test(dist_optimizer, a_program_may_apply_local_updates_itself)
+{
+    options now = {"mix", "outer:every=4"}, late = {"mix", "outer:every=4,delay=1"};
+
+    expect_ok(tally_launch("sim:ranks=2", apply_own_updates, now));
+    expect_ok(tally_launch("sim:ranks=2", apply_own_updates, late));
+}
+
 static tally_status recommend(tally_comm *c, void *context)
 {
     tally_dist_optimizer *o;

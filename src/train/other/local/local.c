@@ -116,7 +116,7 @@ static tally_status step(train_loop *l)
         train_loop_end_gradient(l);
     } else {
         TALLY_TRY(compute_gradient((local_loop *)l));
-        TALLY_TRY(update(l));
+        if (l->learner->w) TALLY_TRY(update(l)); /* else a program has its own */
     }
     TALLY_TRY(agrees ? agree_and_mix(l) : train_loop_mix(l));
     TALLY_TRY(train_loop_balance(l));

@@ -11,10 +11,10 @@ import torch
 
 from tally._comm import Comm
 from tally._dist_optimizer import FlatOptimizer
-from tally._library import TallyError
+from tally._library import LIBRARY, TallyError
 from tally.torch._consensus import compare
 from tally.torch._flat import FlatWeights, check_precision
-from tally.torch._method import Method, unrecorded
+from tally.torch._method import REAL_DTYPE, Method, unrecorded
 from tally.torch._segment import HostVector, gradient_of, real_shape
 from tally.torch._wrappers._server_optimizer import LibraryOptimizer
 from tally.torch._wrappers._tracker import Tracker
@@ -33,9 +33,6 @@ class FlatParameters(FlatWeights):
     """The weights of a wrapper.  Creation checks the options, and is collective.
 
     The trainer starts at the first step, so that a checkpoint may be loaded after the optimizer is created.
-
-    Attributes:
-        gradients: For each tracker, its part of the gradient that :meth:`update` applies.
     """
 
     def __init__(self, names: Mapping[torch.Tensor, str], comm: Comm, options: dict[str, Any], optimizer: LibraryOptimizer) -> None:
@@ -43,7 +40,7 @@ class FlatParameters(FlatWeights):
         super().__init__({f"{i}.{name}": real_shape(p) for i, (p, name) in enumerate(names.items())}, comm, options)
         self.trackers = [Tracker.of(parameter, comm) for parameter in names]
         self._gradient, self._closed = torch.zeros_like(self.weights), False
-        self.gradients = dict(zip(self.trackers, self._gradient.split([len(part) for part in self.parts])))
+        self._gradients = dict(zip(self.trackers, self._gradient.split([len(part) for part in self.parts])))
         self.use(optimizer)
         FlatOptimizer(self._shapes, self._gradient.numpy(), comm, unrecorded(merge_options({"optimizer": optimizer.spec}, options))).close()
         self.reset_trackers()
@@ -63,37 +60,33 @@ class FlatParameters(FlatWeights):
         """Whether a loaded state awaits :meth:`start`."""
         return self._state is not None
 
+    @property
+    def is_local(self) -> bool:
+        """Whether the next step needs no copy of the parameters.  Those of 16 bits have more precision in ``weights``."""
+        handle = self.trainer and self.trainer.handle
+        return bool(handle and LIBRARY.tally_dist_optimizer_is_local(handle)) and all(t.parameter.dtype == REAL_DTYPE for t in self.trackers)
+
     def reset_trackers(self) -> None:
         """Records that the gradients were used or cleared."""
         for tracker in self.trackers:
             tracker.attach()
             tracker.reset()
 
-    @staticmethod
-    def values(tracker: Tracker) -> HostVector:
-        """Returns the current values of a parameter."""
-        return HostVector(tracker.parameter, tracker.parameter)
-
-    def read(self) -> None:
-        """Copies the parameters to ``weights``.  16-bit parameters that the program has not changed
-        keep their full precision there."""
-        for tracker, part in zip(self.trackers, self.parts):
-            values, dtype = self.values(tracker).values, tracker.parameter.dtype
-            if dtype in (torch.float16, torch.bfloat16):
-                values = torch.where(part.to(dtype) == values, part, values)
-            part.copy_(values)
-
     def write(self, skip: Collection[Tracker] = ()) -> None:
         """Copies ``weights`` to the parameters."""
         for tracker, part in zip(self.trackers, self.parts):
             if tracker not in skip:
-                self.values(tracker).store(part)
+                HostVector(tracker.parameter, tracker.parameter).store(part)
 
     def start(self) -> None:
         """Reads the parameters, and starts the strategy unless it runs.  Collective at first."""
         if self.closed:
             raise TallyError("step() was called after close() or destroy_process_group()")
-        self.read()
+        for tracker, part in zip(self.trackers, self.parts):
+            values, dtype = HostVector(tracker.parameter, tracker.parameter).values, tracker.parameter.dtype
+            if dtype in (torch.float16, torch.bfloat16):  # what the program has not changed keeps its full precision
+                values = torch.where(part.to(dtype) == values, part, values)
+            part.copy_(values)
         if self.trainer:
             return
         resumes = self.resumes
@@ -107,16 +100,26 @@ class FlatParameters(FlatWeights):
         if not torch.equal(self.weights, own):
             self.write()
 
-    def read_gradients(self) -> None:
-        """Copies each ``.grad`` to ``gradients``, weighted by the size of this rank's batch."""
-        for tracker, part in self.gradients.items():
+    def apply_gradients(self, lr: float, skip: Collection[Tracker] = ()) -> None:
+        """Takes a step with each ``.grad``, weighted by the size of this rank's batch.  Follows :meth:`start`."""
+        for tracker, part in self._gradients.items():
             if tracker.parameter.grad is None or not tracker.share:
                 part.zero_()
             else:
                 torch.mul(gradient_of(tracker.parameter).values, tracker.share * self._comm.size, out=part)
+        self._update(lr, skip)
 
-    def update(self, lr: float, skip: Collection[Tracker] = ()) -> None:
-        """Updates the parameters with ``gradients``.  Follows :meth:`start`."""
+    def apply_changes(self, share: float) -> None:
+        """Takes a step with what the program's optimizer has subtracted.  Follows :meth:`start`, unless it is local."""
+        if self.trainer and self.is_local:
+            self.trainer.step(share, None, is_local=True)
+            return self.reset_trackers()
+        for (tracker, update), part in zip(self._gradients.items(), self.parts):
+            now = tracker.parameter
+            torch.sub(part if now.is_complex() else part.to(now.dtype), HostVector(now, now).values, out=update)
+        self._update(share)
+
+    def _update(self, lr: float, skip: Collection[Tracker] = ()) -> None:
         self.step(lr, self._gradient)
         self.reset_trackers()
         self.write(skip)
@@ -135,4 +138,4 @@ class FlatParameters(FlatWeights):
         finally:
             self.trainer.free()
         self.write(skip=() if writes else set(self.trackers))
-        self.trackers, self.gradients = [], {}
+        self.trackers, self._gradients = [], {}

@@ -97,8 +97,7 @@ class Signum(Wrapper):
         for settings, group in zip(self.param_groups, self._groups):
             if group:
                 group.start()
-                group.read_gradients()
-                group.update(float(settings["lr"]), skip=unused)
+                group.apply_gradients(float(settings["lr"]), skip=unused)
         return loss
 
     def zero_grad(self, set_to_none: bool = True) -> None:
