@@ -9,10 +9,13 @@
 #include "kernels/gemm/gemm.h"
 
 #include <math.h>
+#include <sched.h>
 #include <stdatomic.h>
+#include <time.h>
 
 /* Per process, because all its communicators share the CPUs. */
 static atomic_size_t own_cpus = SIZE_MAX;
+static _Atomic uint64_t progress;
 
 static bool overlap(const tally_cpu_place *a, const tally_cpu_place *b)
 {
@@ -47,4 +50,28 @@ double tally_polling_seconds(void)
 
     return cpus == 0 || tally_gemm_thread_count() > cpus ? TALLY_POLL_SHORT
                                                          : TALLY_POLL_LONG;
+}
+
+/* Only a change matters, so the increment need not be atomic. */
+void tally_polling_progress(void)
+{
+    atomic_store_explicit(&progress, progress + 1, memory_order_relaxed);
+}
+
+double tally_idle_seconds(tally_idle *idle, double now)
+{
+    const uint64_t count = progress;
+
+    if (count != idle->progress) *idle = (tally_idle){count};
+    if (idle->last_poll > 0) idle->seconds += now - idle->last_poll;
+    idle->last_poll = now;
+    return idle->seconds;
+}
+
+void tally_polling_pause(double idle, double limit)
+{
+    if (idle < limit)
+        sched_yield();
+    else
+        nanosleep(&(struct timespec){.tv_nsec = idle < 0.1 ? 20000 : 250000}, NULL);
 }

@@ -21,4 +21,19 @@ void tally_polling_set_cpus(double cpus);
  * this process has more compute threads than CPUs. */
 double tally_polling_seconds(void);
 
+/* Records that a message was posted or completed, or that a step in shared memory was taken. */
+void tally_polling_progress(void);
+
+/* The state of a waiting loop; zeroed at its start. */
+typedef struct tally_idle {
+    uint64_t progress;
+    double seconds, last_poll;
+} tally_idle;
+
+/* Called once per poll.  Returns the seconds of waiting since this process last made progress. */
+double tally_idle_seconds(tally_idle *idle, double now);
+
+/* Between two polls: yields the CPU while `idle` seconds are below `limit`, and else sleeps. */
+void tally_polling_pause(double idle, double limit);
+
 #endif

@@ -9,10 +9,9 @@
  * between hosts that is a system call, and there are some tens of tasks.
  *
  * A task that spins waits for memory, which nothing can look at for us: while there is
- * one, each task is advanced in turn, oldest first.  A wait does so again and again,
- * soon offers the core each time, for there may be more ranks than cores, and at last
- * naps in between: a rank that only yields uses up the share of a busy core that the
- * one it waits for could have had.
+ * one, each task is advanced in turn, oldest first.  A wait repeats this, and soon yields
+ * in between, for there may be more ranks than cores.  Without progress it sleeps: a rank
+ * that only yields uses up the share of a busy core that the awaited one could have had.
  *
  * A task that fails leaves the list without being done.  Its error goes to the call that
  * advanced it, or from the progress thread to the next poll or wait.
@@ -21,7 +20,6 @@
  * first, and would never reach ours.  Memory: one pointer per request of all open
  * collectives, grown as they open, so that starting them allocates nothing. */
 
-#include "base/system/clock.h"
 #include "base/system/running_clock.h"
 #include "comm/comm.h"
 #include "comm/monitor/trace.h"
@@ -31,9 +29,7 @@
 
 #include <assert.h>
 #include <math.h>
-#include <sched.h>
 #include <stdlib.h>
-#include <time.h>
 
 enum { HOT_ROUNDS = 100 }; /* before a wait reads the clock and yields */
 
@@ -286,30 +282,33 @@ tally_status tally_poll(tally_comm *c)
 typedef struct vigil { /* one wait, while tasks that spin are under way */
     unsigned rounds;
     double start, patience;
-    double nap_from;   /* on the monotonic clock; 0: not yet set */
+    tally_idle idle;
+    bool lost_cpu;     /* a yield has lasted long */
+    double long_from;  /* 0: not yet set */
     uint64_t received; /* under a virtual clock: the messages up to `start` */
 } vigil;
 
-/* After some rounds in vain: yields, then naps, and reports a wait that lasts
- * too long as the comm does, each time it doubles. */
+/* Yields or sleeps, and reports a wait that lasts too long, each time it doubles. */
 static void rest(vigil *w, tally_comm *c, const tally_task *t)
 {
-    static const struct timespec nap = {.tv_nsec = 20000};
-
     if (w->rounds++ < HOT_ROUNDS) return;
     tally_tell_wait(c, t->requests[0].peer, t->requests[0].tag);
-    const double time = tally_monotonic_seconds();
+    const double time = tally_now(c), idle = tally_idle_seconds(&w->idle, time);
 
-    if (w->nap_from <= 0) w->nap_from = time + TALLY_POLL_LONG;
+    if (w->long_from <= 0) w->long_from = time + TALLY_POLL_LONG;
+    const bool is_long = time >= w->long_from,
+               shares_cpu = w->lost_cpu || tally_polling_seconds() < TALLY_POLL_LONG;
+    /* On a shared CPU each yield may lose a time slice, whereas a sleep ends on time. */
+    const double limit = is_long && shares_cpu ? 0 : TALLY_POLL_LONG;
+
     /* The awaited rank may first need a message that this one has started. */
-    if (time >= w->nap_from && c->ops->poll) c->ops->poll(c);
-    if (time < w->nap_from)
-        sched_yield();
-    else
-        nanosleep(&nap, NULL);
+    if (is_long && c->ops->poll) c->ops->poll(c);
+    tally_polling_pause(idle, limit);
+    if (idle < limit) w->lost_cpu = tally_now(c) - time > TALLY_POLL_LONG;
     if (!c->stalled || !(c->patience > 0) || isinf(c->patience)) return;
     double now = tally_running_seconds();
-    if (w->patience <= 0) *w = (vigil){w->rounds, now, c->patience, w->nap_from};
+    if (w->patience <= 0) w->start = now;
+    w->patience = fmax(w->patience, c->patience);
     if (now - w->start < w->patience) return;
     c->stalled(c->stalled_context, c, t->requests[0].peer, t->requests[0].tag,
                w->patience);

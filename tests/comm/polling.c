@@ -1,13 +1,16 @@
-/* polling.c — ranks sleep early only where they outnumber their CPUs. */
+/* polling.c — ranks sleep only without progress, or where they share their CPUs. */
 
 #include "comm/polling.h"
 
+#include "comm/collective/shm.h"
 #include "kernels/gemm/gemm.h"
+#include "support/expect.h"
 
 #include <criterion/criterion.h>
 #include <criterion/new/assert.h>
 
 #include <math.h>
+#include <sys/resource.h>
 
 static tally_cpu_place place(uint64_t machine, uint64_t cpus)
 {
@@ -37,4 +40,96 @@ Test(polling, is_short_if_threads_outnumber_cpus)
     cr_assert(eq(dbl, tally_polling_seconds(), TALLY_POLL_LONG));
     tally_gemm_threads(2);
     cr_assert(eq(dbl, tally_polling_seconds(), TALLY_POLL_SHORT));
+}
+
+Test(polling, idle_time_counts_from_the_last_progress)
+{
+    tally_idle idle = {0};
+
+    cr_assert(eq(dbl, tally_idle_seconds(&idle, 10), 0));
+    cr_assert(eq(dbl, tally_idle_seconds(&idle, 12), 2));
+    cr_assert(eq(dbl, tally_idle_seconds(&idle, 15), 5));
+    tally_polling_progress();
+    cr_assert(eq(dbl, tally_idle_seconds(&idle, 16), 0));
+    cr_assert(eq(dbl, tally_idle_seconds(&idle, 17), 1));
+}
+
+/* ---- a wait for shared memory, on a scripted clock ---- */
+
+enum { POLLS = 400 };
+
+typedef struct scripted_wait {
+    tally_task task;
+    bool progresses;
+    double tick; /* seconds from one reading of the clock to the next */
+    double time;
+    unsigned polls;
+    long sleeps;
+} scripted_wait;
+
+static scripted_wait script;
+
+static double read_clock(tally_comm *c)
+{
+    (void)c;
+    return script.time += script.tick;
+}
+
+static tally_status advance(tally_task *t)
+{
+    unsigned long long counter = 0;
+
+    script.polls++;
+    if (script.progresses)
+        tally_shm_count(t->comm, &(tally_window){.base = &counter}, 0, script.polls);
+    t->done = script.polls == POLLS;
+    return TALLY_OK;
+}
+
+/* A sleep is a voluntary context switch, and a yield is none. */
+static long count_sleeps(void)
+{
+    struct rusage usage;
+
+    cr_assert(eq(int, getrusage(RUSAGE_THREAD, &usage), 0));
+    return usage.ru_nvcsw;
+}
+
+static tally_status wait_by_script(tally_comm *c, void *context)
+{
+    const tally_comm_ops *real = c->ops;
+    tally_comm_ops scripted = *real;
+    tally_request none = {.peer = TALLY_ANY};
+    const long before = count_sleeps();
+
+    (void)context;
+    scripted.now = read_clock;
+    c->ops = &scripted;
+    script.task = (tally_task){c, advance, &none, 1, .spins = true};
+    expect_ok(tally_task_start(&script.task));
+    expect_ok(tally_task_wait(&script.task));
+    c->ops = real;
+    script.sleeps = count_sleeps() - before;
+    return TALLY_OK;
+}
+
+static bool sleeps(bool progresses, double cpus, double tick)
+{
+    script = (scripted_wait){.progresses = progresses, .tick = tick};
+    tally_gemm_threads(1);
+    tally_polling_set_cpus(cpus);
+    expect_ok(tally_launch("self", wait_by_script, NULL));
+    return script.sleeps > POLLS / 10;
+}
+
+Test(polling, a_long_wait_sleeps_only_without_progress)
+{
+    cr_assert(not(sleeps(true, 1, TALLY_POLL_LONG / 10)));
+    cr_assert(sleeps(false, 1, TALLY_POLL_LONG / 10));
+}
+
+Test(polling, a_long_wait_on_a_shared_cpu_sleeps_despite_progress)
+{
+    cr_assert(sleeps(true, 0.5, TALLY_POLL_LONG / 10));
+    cr_assert(sleeps(true, 1, 2 * TALLY_POLL_LONG)); /* each yield lasts long */
 }

@@ -38,8 +38,8 @@ bool tally_shm_has_mismatch(const tally_shm *m);
  * when the sum is done. */
 int tally_shm_advance(tally_shm *m);
 
-/* The same, but waits briefly.  Adds the steps that it took to *steps, unless that is NULL. */
-int tally_shm_poll(tally_shm *m, uint64_t *steps);
+/* The same, but waits briefly.  Sets *moved, unless that is NULL, if it takes a step. */
+int tally_shm_poll(tally_shm *m, bool *moved);
 
 /* Rank's shard of n values that all see: whole lines of cache, so that no two ranks
  * write to the same one. */

@@ -368,7 +368,6 @@ void tally_messenger_poll(tally_messenger *m, double deadline)
                                       &note)))
             return;
         if (which < 0) break;
-        m->events++;
         deadline = -(double)INFINITY;
         if (which == 0) take_header(m, note.peer);
     }

@@ -30,7 +30,6 @@ typedef struct tally_messenger {
     int left_count;        /* other ranks that have left */
     bool leaving;          /* this rank has left: it discards what arrives */
     bool broken;           /* the transport failed, or memory ran out */
-    uint64_t events;       /* requests that have finished so far */
     bool failed_elsewhere; /* another rank found the failure */
     tally_status failure;
     char failure_text[TALLY_MESSENGER_INLINE];

@@ -9,17 +9,14 @@
 #include "comm/collective/shm.h"
 #include "comm/comm.h"
 #include "comm/monitor/watch.h"
-#include "comm/polling.h"
 #include "comm/process_group/world.h"
 #include "comm/progress.h"
 #include "comm/tags.h"
 
 #include <math.h>
-#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 enum { DESCRIPTION_BYTES = 320, LISTED_RANKS = 8, SHORT_BYTES = 64 << 10 };
 
@@ -49,10 +46,8 @@ void tally_pg_pause(tally_pg_world *world, double idle)
     if (c->ops
             ->spend) /* a simulated clock advances only in the transport's own waits */
         tally_messenger_poll(&world->messenger, tally_now(c) + 1e-3);
-    else if (idle < spin)
-        sched_yield();
     else
-        nanosleep(&(struct timespec){.tv_nsec = idle < 0.1 ? 20000 : 250000}, NULL);
+        tally_polling_pause(idle, spin);
 }
 
 static bool is_collective(const tally_pg_work *w)
@@ -110,17 +105,6 @@ static void finish(tally_pg_world *world, tally_pg_work **at)
     world->finished = w;
 }
 
-/* Returns whether the reduction in shared memory has taken a step. */
-static bool poll_window(tally_pg_work *w)
-{
-    uint64_t *events = &w->group->world->messenger.events;
-    const uint64_t before = *events;
-    const int awaited = tally_shm_poll(w->group->shm, events);
-
-    w->transfers.awaited = awaited < 0 ? TALLY_ANY : awaited;
-    return *events != before;
-}
-
 /* Returns whether an operation has moved on. */
 static bool start_rounds(tally_pg_world *world)
 {
@@ -129,7 +113,8 @@ static bool start_rounds(tally_pg_world *world)
     for (tally_pg_work **at = &world->unfinished, *w; (w = *at);) {
         const bool is_stopped = world->messenger.failure || world->messenger.leaving;
 
-        if (!is_stopped && w->transfers.awaited != TALLY_ANY) moved |= poll_window(w);
+        if (!is_stopped && w->transfers.awaited != TALLY_ANY)
+            w->transfers.awaited = tally_shm_poll(w->group->shm, &moved);
         if (is_stopped || w->transfers.pending || w->transfers.awaited != TALLY_ANY ||
             !may_run(w)) {
             at = &w->next;
@@ -344,8 +329,7 @@ static void report_stall(tally_pg_work *w, double waited)
 
 typedef struct wait_state {
     bool blocks, done, stalled;
-    double now, last_event, waited;
-    uint64_t events;
+    double now, idle, waited;
 } wait_state;
 
 static double waiting_time(tally_comm *c)
@@ -371,8 +355,7 @@ static tally_status poll_once(tally_pg_work *w, wait_state *s)
 
     tally_tell_wait(world->comm, peer, GROUP_HEADER_TAG);
     s->now = waiting_time(world->comm);
-    if (m->events != s->events) s->last_event = s->now;
-    s->events = m->events;
+    s->idle = tally_idle_seconds(&w->idle, s->now);
     s->waited = w->waited += s->now - before;
     s->stalled = w->report_after > 0 && w->waited >= w->report_after;
     if (s->stalled) w->report_after *= 2;
@@ -383,7 +366,7 @@ tally_status tally_pg_wait(tally_pg_work *work, double seconds, bool *done)
 {
     tally_pg_world *world = work->group->world;
     const double start = waiting_time(world->comm);
-    wait_state s = {.blocks = seconds > 0, .now = start, .last_event = start};
+    wait_state s = {.blocks = seconds > 0, .now = start};
 
     for (;;) {
         tally_pg_lock(world);
@@ -394,7 +377,7 @@ tally_status tally_pg_wait(tally_pg_work *work, double seconds, bool *done)
         if (status || s.done) return status;
         if (s.stalled) report_stall(work, s.waited);
         if (s.now - start >= seconds) return TALLY_OK;
-        tally_pg_pause(world, s.now - s.last_event);
+        tally_pg_pause(world, s.idle);
     }
 }
 

@@ -249,18 +249,15 @@ void tally_pg_world_leave(tally_pg_world *world, double seconds)
 static void wait_for_all_to_leave(tally_pg_world *world)
 {
     tally_messenger *m = &world->messenger;
-    double last_event = tally_now(world->comm);
 
-    for (uint64_t events = 0;;) {
+    for (tally_idle idle = {0};;) {
         tally_pg_lock(world);
         tally_pg_advance(world);
         bool done = m->broken || tally_messenger_is_idle(m);
-        if (m->events != events) last_event = tally_now(world->comm);
-        events = m->events;
         tally_pg_unlock(world);
 
         if (done) return;
-        tally_pg_pause(world, tally_now(world->comm) - last_event);
+        tally_pg_pause(world, tally_idle_seconds(&idle, tally_now(world->comm)));
     }
 }
 

@@ -5,6 +5,7 @@
 
 #include "comm/collective/butterfly/plan.h"
 #include "comm/collective/route/route.h"
+#include "comm/polling.h"
 #include "comm/process_group/messenger.h"
 
 #include <pthread.h>
@@ -27,6 +28,7 @@ struct tally_pg_work {
     bool done, released;
     tally_task record;              /* its entry in the comm's flight recorder */
     double waited, report_after;    /* seconds in tally_pg_wait; of the next report */
+    tally_idle idle;                /* over all calls of tally_pg_wait */
     const tally_pg_buffer *outputs; /* follow the inputs */
     tally_pg_buffer inputs[];
 };

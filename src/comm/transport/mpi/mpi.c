@@ -17,7 +17,6 @@
 #include "base/system/clock.h"
 #include "base/system/rank_report.h"
 #include "comm/pieces.h"
-#include "comm/polling.h"
 #include "comm/transport/mpi/launcher.h"
 #include "comm/transport/mpi/smpi.h"
 
@@ -162,7 +161,7 @@ static tally_status post(tally_comm *c, tally_request *r)
 
     memcpy(&p, &r->room[BUFFER], sizeof p);
     if (done) p += done;
-    ((seat *)c->inner)->waited = 0;
+    tally_polling_progress();
     if (code == MPI_SUCCESS)
         code = r->is_receive
                    ? MPI_Irecv(p, count, type, source, r->tag, comm_of(c), &request)
@@ -213,6 +212,7 @@ static tally_status finish(tally_request *r, MPI_Request left, int code,
     MPI_Count bytes = 0;
 
     put(r, left);
+    tally_polling_progress();
     if (code != MPI_SUCCESS) {
         r->active = false;
         return message_failed(code, r->is_receive ? "receiving from" : "sending to",
@@ -248,7 +248,6 @@ static tally_status test(tally_comm *c, tally_request *r, bool *done, tally_note
     return finish(r, request, code, &status, note);
 }
 
-/* `waited`: seconds of waiting since the last message was posted or completed. */
 static void rest(const tally_comm *c, double waited)
 {
     static const struct timespec nap = {.tv_nsec = 10000};
@@ -300,10 +299,10 @@ static tally_status wait_some(tally_comm *c, tally_request *const *r, size_t n,
     bool waits = SIMULATED && isinf(deadline) && deadline > 0, idle;
     int index = MPI_UNDEFINED;
     seat *s = c->inner;
-    double last = 0; /* the time of the previous round */
     MPI_Status status;
 
     *which = -1;
+    s->idle.last_poll = 0; /* the time between two waits does not count */
     TALLY_TRY(mpi_check_running());
     TALLY_TRY(reserve(c, n));
     MPI_Request *tested = s->tested;
@@ -316,7 +315,6 @@ static tally_status wait_some(tally_comm *c, tally_request *const *r, size_t n,
             put(r[index], tested[index]);
             continue;
         }
-        if (index != MPI_UNDEFINED) s->waited = 0;
         if (index != MPI_UNDEFINED && has_next_piece(r[index], code, &status)) {
             TALLY_TRY(post(c, r[index]));
             tested[index] = get(r[index]);
@@ -327,12 +325,10 @@ static tally_status wait_some(tally_comm *c, tally_request *const *r, size_t n,
         if (code != MPI_SUCCESS) return mpi_failed(code, "waiting for messages");
         if (idle) return TALLY_OK;
         if (first) continue;
-        const double time = MPI_Wtime();
+        const double time = MPI_Wtime(), waited = tally_idle_seconds(&s->idle, time);
 
-        if (last > 0) s->waited += time - last;
-        last = time;
         if (time >= deadline) return TALLY_OK;
-        rest(c, s->waited);
+        rest(c, waited);
     }
 }
 

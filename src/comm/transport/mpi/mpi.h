@@ -9,6 +9,7 @@
 #define TALLY_COMM_TRANSPORT_MPI_MPI_H
 
 #include "comm/comm.h"
+#include "comm/polling.h"
 
 #include <mpi.h>
 
@@ -29,7 +30,7 @@ typedef struct mpi_state {
     struct mpi_window *windows; /* owned: newest first, same on the whole node */
     MPI_Request *tested;        /* owned: scratch array of a wait */
     size_t tested_capacity;
-    double waited;        /* seconds in waits since a message was posted or completed */
+    tally_idle idle;      /* over all waits */
     bool has_failed_peer; /* an abandoned request did not end */
     bool hides_failures;  /* a message to or from a dead process stays pending */
     /* It may be closed after the program has called MPI_Finalize, and so must not have MPI's windows. */
