@@ -131,14 +131,6 @@ void tally_loss_weigh(const tally_loss *l, const tally_class_weights *w)
     *(const tally_class_weights **)l->options = w;
 }
 
-double tally_class_weights_add(const tally_class_weights *w, const uint64_t *rows,
-                               size_t n, double sum)
-{
-    for (size_t i = 0; i < n; i++)
-        sum += w->of_class[w->label[rows[i]]];
-    return sum;
-}
-
 /* ---- as a graph operation ---- */
 
 static tally_status run(const tally_call *c)

@@ -27,10 +27,6 @@ tally_status tally_class_weights_set(tally_class_weights *w, const char *spec,
 /* A loss that provides weighted_classes borrows w, through the first field of its options. */
 void tally_loss_weigh(const tally_loss *l, const tally_class_weights *w);
 
-/* `sum` plus the weights of these training rows, added in order. */
-double tally_class_weights_add(const tally_class_weights *w, const uint64_t *rows,
-                               size_t n, double sum);
-
 /* target, rows × classes, with each column multiplied by the weight of its class. */
 tally_node *tally_class_weights_apply(tally_graph *g, const tally_class_weights *w,
                                       tally_node *target);

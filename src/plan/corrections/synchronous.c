@@ -104,11 +104,6 @@ bool synchronous_sizes_buckets(const recipe *r)
            !recipe_uses(r, "pipeline");
 }
 
-bool synchronous_averages_halves(const recipe *r)
-{
-    return sends_gradients(r) && averages_halves(r) && !recipe_uses(r, "exchange.form");
-}
-
 /* About how much smaller than the gradient its messages are. */
 static double compression_ratio(const recipe *r)
 {
