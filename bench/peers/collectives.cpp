@@ -74,6 +74,17 @@ static float *checked_vector(const Operation &sum, int n)
     return v;
 }
 
+// Reads and writes each value once, as any sum in place must.
+static int one_pass(float *v, int n)
+{
+    using Vector = float __attribute__((vector_size(16)));
+    auto *vectors = reinterpret_cast<Vector *>(v);
+
+    for (int i = 0; i < n / 4; i++)
+        vectors[i] *= 0.5F;
+    return 0;
+}
+
 static void serve(const std::string &folder, const Operations &operations)
 {
     std::ifstream requests(folder + "/" + std::to_string(rank));
@@ -112,6 +123,7 @@ static void run(const std::string &folder)
         return tally_gather_all(c, v + n / ranks * rank, n / ranks * sizeof *v, v);
     };
     o["barrier"] = [&](float *, int) { return tally_barrier(c); };
+    o["pass:sum"] = one_pass;
     serve(folder, o);
     tally_comm_close(c);
 #elif defined(WITH_CCL)
