@@ -182,7 +182,8 @@ class Comm:
             self.expect_all_ranks(description, f"{operator!r} is no operator: {', '.join(_OPERATORS)} are")
         if operator == "mean" and "float" not in dtype:
             self.expect_all_ranks(description, "the mean of integers is none: convert them, or take their sum")
-        divides = operator == "mean" and dtype in _NUMPY_TYPES  # plain sums have faster algorithms
+        # Between hosts, plain sums have faster algorithms.
+        divides = operator == "mean" and dtype in _NUMPY_TYPES and self.local_size < self.size
         self._run(description, _ALL_REDUCE, _address_of(values), values.nbytes, DTYPES[dtype], 0 if divides else _OPERATORS[operator])
         if divides:
             values.view(dtype)[...] /= self.size
