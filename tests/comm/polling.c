@@ -3,6 +3,7 @@
 #include "comm/polling.h"
 
 #include "comm/collective/shm.h"
+#include "comm/process_group/messenger.h"
 #include "kernels/gemm/gemm.h"
 #include "support/expect.h"
 
@@ -132,4 +133,30 @@ Test(polling, a_long_wait_on_a_shared_cpu_sleeps_despite_progress)
 {
     cr_assert(sleeps(true, 0.5, TALLY_POLL_LONG / 10));
     cr_assert(sleeps(true, 1, 2 * TALLY_POLL_LONG)); /* each yield lasts long */
+}
+
+/* ---- long messages of a process group ---- */
+
+static tally_status send_to_self(tally_comm *c, void *context)
+{
+    static char sent[1 << 20], received[sizeof sent];
+    tally_transfers t = {.awaited = TALLY_ANY};
+    tally_messenger m = {0};
+
+    (void)context;
+    expect_ok(tally_messenger_open(&m, c));
+    tally_messenger_receive(&m, &t, 0, (tally_pg_buffer){received, sizeof received});
+    cr_assert(eq(u64, tally_messenger_bytes_in_flight(&m), 0));
+    tally_messenger_send(&m, &t, 0, (tally_pg_buffer){sent, sizeof sent});
+    cr_assert(eq(u64, tally_messenger_bytes_in_flight(&m), sizeof sent));
+    tally_messenger_poll(&m, -(double)INFINITY);
+    cr_assert(eq(sz, t.pending, 0));
+    cr_assert(eq(u64, tally_messenger_bytes_in_flight(&m), 0));
+    tally_messenger_close(&m);
+    return TALLY_OK;
+}
+
+Test(polling, a_payload_is_in_flight_from_its_send_to_its_arrival)
+{
+    expect_ok(tally_launch("self", send_to_self, NULL));
 }

@@ -414,6 +414,17 @@ void tally_messenger_leave(tally_messenger *m)
     notify_all(m, GOODBYE, (tally_pg_buffer){0});
 }
 
+uint64_t tally_messenger_bytes_in_flight(const tally_messenger *m)
+{
+    const tally_message_list *lists[] = {&m->sends, &m->arrivals};
+    uint64_t bytes = 0;
+
+    for (size_t k = 0; k < 2; k++)
+        for (const message *x = lists[k]->first; x; x = x->next)
+            if (x->payload_request.active) bytes += x->packet.bytes;
+    return bytes;
+}
+
 bool tally_messenger_is_idle(const tally_messenger *m)
 {
     for (const message *x = m->arrivals.first; x; x = x->next)

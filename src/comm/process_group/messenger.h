@@ -57,6 +57,9 @@ void tally_messenger_leave(tally_messenger *m);
 /* Whether all ranks have left and no message is in flight. */
 bool tally_messenger_is_idle(const tally_messenger *m);
 
+/* The bytes of the long payloads that are being sent or received. */
+uint64_t tally_messenger_bytes_in_flight(const tally_messenger *m);
+
 /* Fails with TALLY_MISMATCH if a message arrived that this rank never received.  *is_send: it
  * is not part of a collective. */
 tally_status tally_messenger_check_received(const tally_messenger *m, bool *is_send);

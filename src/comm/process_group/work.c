@@ -20,6 +20,8 @@
 
 enum { DESCRIPTION_BYTES = 320, LISTED_RANKS = 8, SHORT_BYTES = 64 << 10 };
 
+enum { MIN_BYTES_PER_SECOND = 1 << 30 }; /* of a message within a host */
+
 void tally_pg_lock(tally_pg_world *world)
 {
     if (world->comm->progress)
@@ -356,6 +358,9 @@ static tally_status poll_once(tally_pg_work *w, wait_state *s)
     tally_tell_wait(world->comm, peer, GROUP_HEADER_TAG);
     s->now = waiting_time(world->comm);
     s->idle = tally_idle_seconds(&w->idle, s->now);
+    /* Within a host each poll may copy a part of a long message, which MPI does not report. */
+    if (world->comm->nodes == 1)
+        s->idle -= (double)tally_messenger_bytes_in_flight(m) / MIN_BYTES_PER_SECOND;
     s->waited = w->waited += s->now - before;
     s->stalled = w->report_after > 0 && w->waited >= w->report_after;
     if (s->stalled) w->report_after *= 2;
