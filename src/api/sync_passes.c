@@ -4,10 +4,13 @@
  * iteration.  A residual that returns only to the pass that left it shares the fate of that pass,
  * whatever it is.  The exchange has the state of one pass, and the others are parked.
  *
- * Where the number of passes varies with a period, as in a GAN with several steps of the critic,
- * iterations of another length than the first have further states.  A pass that the period does not
- * explain shows that those before it may not be the usual ones, so their residuals are dropped.
- * Until an optimizer has stepped, all passes share one state. */
+ * A group is a pass and those that accumulate into its gradient.  Passes of one group share a state
+ * where there are too few.  The length of an iteration is its number of groups.
+ *
+ * Where that length varies with a period, as in a GAN with several steps of the critic, iterations
+ * of another length than the first have further states.  A group that the period does not explain
+ * shows that those before it may not be the usual ones, so their residuals are dropped, and the
+ * states are used from the first again.  Until an optimizer has stepped, all passes share one state. */
 
 #include "api/sync_passes.h"
 
@@ -17,12 +20,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The last state serves all further passes. */
+/* The last state serves all further groups. */
 enum { MAX_STATES = 8, MAX_LARGE_STATES = 3, LARGE_BYTES = 1 << 28, HISTORY = 64 };
 
 typedef struct schedule {
-    uint8_t lengths[HISTORY]; /* the passes before each step, latest first; 0: none */
-    uint8_t first_length, passes, current, has_steps, has_overflowed;
+    uint8_t lengths[HISTORY]; /* the groups before each step, latest first; 0: none */
+    uint8_t first_length, groups, current, has_steps, has_overflowed;
+    uint8_t passes,
+        usual_passes;    /* of the latest group, and of that before the last step */
+    uint8_t accumulates; /* the selected pass continues the latest group */
 } schedule;
 
 static const tally_slot slots[] = {
@@ -120,6 +126,27 @@ static size_t expected_length(const schedule *c)
     return length;
 }
 
+static size_t max_states(tally_state *passes, tally_exchange *x)
+{
+    return swap_pass(passes, x, NULL) > LARGE_BYTES ? MAX_LARGE_STATES : MAX_STATES;
+}
+
+/* The groups have the first states, their second passes the next ones, and so on. */
+static size_t state_of(const schedule *c, size_t group, size_t pass, size_t states)
+{
+    const size_t length = expected_length(c);
+    size_t other = 0;
+
+    if (!length) return tally_min(group, states - 1);
+    for (size_t k = 0; k < HISTORY; k++)
+        if (c->lengths[k] != c->first_length) other = tally_max(other, c->lengths[k]);
+    const size_t stride = c->first_length + other,
+                 offset = length == c->first_length ? 0 : c->first_length,
+                 first = tally_min(offset + group % length, states - 1);
+
+    return first + stride * tally_min(pass, (states - 1 - first) / stride);
+}
+
 static tally_status switch_to(tally_state *passes, tally_exchange *x, uint64_t step,
                               size_t next)
 {
@@ -128,7 +155,6 @@ static tally_status switch_to(tally_state *passes, tally_exchange *x, uint64_t s
     const size_t bytes = swap_pass(passes, x, NULL);
     size_t capacity = passes->bytes[PASS_PARKED];
 
-    next = tally_min(next, (bytes > LARGE_BYTES ? MAX_LARGE_STATES : MAX_STATES) - 1);
     if (next == c->current) return TALLY_OK;
     const size_t needed = tally_max(capacity, tally_max(next, c->current) * bytes);
 
@@ -149,20 +175,23 @@ tally_status sync_passes_select(tally_state *passes, tally_exchange *x, uint64_t
                                 bool accumulates)
 {
     if (!passes->count) return TALLY_OK;
-    const schedule *c = passes->at[PASS_SCHEDULE];
-    const size_t length = expected_length(c),
-                 first = length == c->first_length ? 0 : c->first_length;
-    const bool is_unexpected =
-        c->passes == length && length < UINT8_MAX && !accumulates;
+    schedule *c = passes->at[PASS_SCHEDULE];
+    const size_t length = expected_length(c), states = max_states(passes, x);
 
-    for (size_t pass = 0; is_unexpected && pass < length; pass++) {
-        TALLY_TRY(switch_to(passes, x, step, first + pass));
+    c->accumulates = accumulates && c->groups;
+    if (c->accumulates)
+        return switch_to(passes, x, step,
+                         state_of(c, c->groups - 1U, c->passes, states));
+    const bool is_unexpected = c->groups == length && length < UINT8_MAX;
+
+    for (size_t i = 0; is_unexpected && i < length * c->passes; i++) {
+        TALLY_TRY(
+            switch_to(passes, x, step, state_of(c, i % length, i / length, states)));
         for (size_t k = 0; k < x->state.count; k++)
             if (x->state.slots[k].extent == TALLY_EACH_WEIGHT)
                 memset(x->state.at[k], 0, x->state.bytes[k]);
     }
-    return switch_to(passes, x, step,
-                     first + (length ? tally_min(c->passes, length - 1) : c->passes));
+    return switch_to(passes, x, step, state_of(c, c->groups, 0, states));
 }
 
 void sync_passes_clear(tally_state *passes, tally_exchange *x, uint64_t step)
@@ -181,16 +210,20 @@ void sync_passes_note(tally_state *passes, sync_event event)
     c->has_steps |= event == SYNC_STEP;
     if (!c->has_steps) return;
     c->has_overflowed |= event == SYNC_OVERFLOW;
-    if ((event == SYNC_PASS || event == SYNC_OVERFLOW) && c->passes < UINT8_MAX)
-        c->passes++;
+    if (event == SYNC_PASS || event == SYNC_OVERFLOW) {
+        if (!c->accumulates && c->groups < UINT8_MAX) c->groups++;
+        if (!c->accumulates) c->passes = 0;
+        if (c->passes < UINT8_MAX) c->passes++;
+    }
     /* The step after an overflow is skipped, and that after a state was saved is not reported. */
-    const bool may_be_missed = c->has_overflowed || event == SYNC_RESTORED;
+    const bool is_missed = (c->has_overflowed || event == SYNC_RESTORED) &&
+                           c->groups >= expected_length(c) &&
+                           c->passes >= c->usual_passes;
 
-    if (!c->passes ||
-        !(event == SYNC_STEP || (may_be_missed && c->passes >= expected_length(c))))
-        return;
+    if (!c->groups || !(event == SYNC_STEP || is_missed)) return;
     memmove(c->lengths + 1, c->lengths, HISTORY - 1);
-    c->lengths[0] = c->passes;
-    if (!c->first_length) c->first_length = c->passes;
-    c->passes = c->has_overflowed = 0;
+    c->lengths[0] = c->groups;
+    if (!c->first_length) c->first_length = c->groups;
+    c->usual_passes = c->passes;
+    c->groups = c->passes = c->has_overflowed = 0;
 }

@@ -223,6 +223,52 @@ Test(sync_gradients, irregular_iterations_leak_no_discarded_pass)
                            &(method){"compression", "topk:k=0.2"}));
 }
 
+/* Adds a gradient to the last result. */
+static tally_status accumulate(loop *l, int seed, double size)
+{
+    tally_real held[TENSORS][SIZE];
+    const tally_real *earlier[] = {held[0], held[1]};
+
+    memcpy(held, l->g, sizeof held);
+    fill(l, seed, size);
+    for (int t = 0; t < TENSORS; t++)
+        for (int i = 0; i < SIZE; i++)
+            l->g[t][i] += held[t][i];
+    TALLY_TRY(tally_sync_summarize(l->s, l->tensors, earlier, l->weights, l->summary));
+    TALLY_TRY(
+        tally_all_reduce(l->c, l->summary, 1 + 2 * TENSORS, TALLY_FLOAT64, TALLY_ADD));
+    return tally_sync_complete(l->s, 0, l->summary, TALLY_SYNC_MEAN, 1);
+}
+
+/* Each step has 4 gradients of 1 to 3 passes, and one step is skipped.  The last depends on no other. */
+static tally_status check_accumulated(tally_comm *c, void *m)
+{
+    loop l[2];
+
+    for (int k = 0; k < 2; k++) {
+        TALLY_TRY(open_loop(&l[k], c, m));
+        for (int step = 0; step < 12; step++) {
+            for (int task = 0; task < 4; task++) {
+                const double size = k && task < 3 && step > 0 ? -1 : 1;
+
+                TALLY_TRY(pass(&l[k], m, step + 20 * task, size));
+                for (int more = 0; more < step % 3; more++)
+                    TALLY_TRY(accumulate(&l[k], -step - more, size));
+            }
+            if (step != 7) tally_sync_optimizer_step(l[k].s);
+        }
+        tally_sync_close(l[k].s);
+    }
+    cr_expect(are_equal(l[0].g[0], l[1].g[0]));
+    return TALLY_OK;
+}
+
+Test(sync_gradients, accumulated_gradients_stay_apart_with_more_passes_than_states)
+{
+    expect_ok(tally_launch("sim:ranks=2", check_accumulated,
+                           &(method){"compression", "topk:k=0.2"}));
+}
+
 /* In one of two loops, every step is followed by one without tensor 0, and by an overflow. */
 static tally_status check_unused(tally_comm *c, void *m)
 {
