@@ -132,6 +132,10 @@ TALLY_API int tally_sync_is_table(const tally_sync *s, size_t i);
  * two updates then has its own error feedback, so a discarded result affects no other.  Local. */
 TALLY_API void tally_sync_optimizer_step(tally_sync *s);
 
+/* Reports that the next result will be added to the last one, on all ranks or on none.  The two
+ * may then share their error feedback, and their number may vary between updates.  Local. */
+TALLY_API void tally_sync_accumulate(tally_sync *s);
+
 /* For each tensor the running mean that scales its signs; borrowed.  NULL without error feedback. */
 TALLY_API tally_real *tally_sync_magnitudes(tally_sync *s);
 

@@ -112,12 +112,11 @@ static tally_status send(tally_sync *s, size_t i, sync_input in)
     return sync_mark_ready(s, i);
 }
 
-static tally_status select_pass(tally_sync *s, bool accumulates)
+static tally_status select_pass(tally_sync *s)
 {
     TALLY_TRY(sync_guard(s, TALLY_OK));
-    return s->in_step
-               ? TALLY_OK
-               : sync_passes_select(&s->passes, &s->exchange, s->step, accumulates);
+    return s->in_step ? TALLY_OK
+                      : sync_passes_select(&s->passes, &s->exchange, s->step);
 }
 
 static sync_input input_of(sync_inputs in, size_t k)
@@ -134,7 +133,7 @@ tally_status tally_sync_send(tally_sync *s, double rate, size_t count,
     tally_real *g;
 
     if (s->bucket_count < 2) return TALLY_OK;
-    TALLY_TRY(select_pass(s, earlier));
+    TALLY_TRY(select_pass(s));
     for (size_t k = 0; k < count; k++) {
         const size_t i = indices[k];
 
@@ -153,7 +152,7 @@ tally_status tally_sync_summarize(tally_sync *s, tally_real *const *tensors,
                                   const tally_real *const *earlier,
                                   const double *weights, double *summary)
 {
-    TALLY_TRY(select_pass(s, earlier));
+    TALLY_TRY(select_pass(s));
     s->inputs = (sync_inputs){tensors, earlier, weights};
     for (size_t i = 0; i < s->layout.count; i++)
         if (!s->in_step || !s->ready[i]) measure(s, i, input_of(s->inputs, i));
@@ -303,8 +302,9 @@ static tally_status exchange(tally_sync *s, double rate, bool is_wanted, bool is
 static tally_status drop(tally_sync *s, double rate, bool has_sent, bool has_overflowed)
 {
     if (has_sent) TALLY_TRY(exchange(s, rate, false, false));
-    if (has_sent || has_overflowed)
-        sync_passes_note(&s->passes, has_overflowed ? SYNC_OVERFLOW : SYNC_PASS);
+    sync_passes_note(&s->passes, has_overflowed ? SYNC_OVERFLOW
+                                 : has_sent     ? SYNC_PASS
+                                                : SYNC_NOTHING_SENT);
     for (size_t i = 0; has_overflowed && i < s->layout.count; i++)
         for (size_t k = 0; s->inputs.values[i] && k < s->layout.tensors[i].span.count;
              k++)
@@ -379,6 +379,11 @@ tally_status tally_sync_reduce(tally_sync *s, double rate, tally_real *const *te
 void tally_sync_optimizer_step(tally_sync *s)
 {
     sync_passes_note(&s->passes, SYNC_STEP);
+}
+
+void tally_sync_accumulate(tally_sync *s)
+{
+    sync_passes_note(&s->passes, SYNC_ACCUMULATION);
 }
 
 tally_real *tally_sync_magnitudes(tally_sync *s)

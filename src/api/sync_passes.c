@@ -28,7 +28,7 @@ typedef struct schedule {
     uint8_t first_length, groups, current, has_steps, has_overflowed;
     uint8_t passes,
         usual_passes;    /* of the latest group, and of that before the last step */
-    uint8_t accumulates; /* the selected pass continues the latest group */
+    uint8_t accumulates; /* the next pass continues the latest group */
 } schedule;
 
 static const tally_slot slots[] = {
@@ -171,14 +171,12 @@ static tally_status switch_to(tally_state *passes, tally_exchange *x, uint64_t s
     return TALLY_OK;
 }
 
-tally_status sync_passes_select(tally_state *passes, tally_exchange *x, uint64_t step,
-                                bool accumulates)
+tally_status sync_passes_select(tally_state *passes, tally_exchange *x, uint64_t step)
 {
     if (!passes->count) return TALLY_OK;
-    schedule *c = passes->at[PASS_SCHEDULE];
+    const schedule *c = passes->at[PASS_SCHEDULE];
     const size_t length = expected_length(c), states = max_states(passes, x);
 
-    c->accumulates = accumulates && c->groups;
     if (c->accumulates)
         return switch_to(passes, x, step,
                          state_of(c, c->groups - 1U, c->passes, states));
@@ -202,17 +200,31 @@ void sync_passes_clear(tally_state *passes, tally_exchange *x, uint64_t step)
     ((sync_pass *)passes->at[PASS_CURRENT])->lag = step;
 }
 
+/* The passes of the first iteration share a state, but are no evidence of its usual magnitude. */
+static void count_as_one_pass(tally_state *passes)
+{
+    sync_pass *pass = passes->at[PASS_CURRENT];
+
+    pass->age = pass->age > 0;
+    for (size_t i = 0; i < passes->bytes[PASS_MAGNITUDES] / sizeof(tally_real); i++)
+        pass->levels[i].age = pass->levels[i].age > 0;
+}
+
 void sync_passes_note(tally_state *passes, sync_event event)
 {
     if (!passes->count) return;
     schedule *c = passes->at[PASS_SCHEDULE];
+    const bool accumulates = c->accumulates;
 
+    c->accumulates = event == SYNC_ACCUMULATION && c->groups;
+    if (event == SYNC_STEP && !c->has_steps) count_as_one_pass(passes);
     c->has_steps |= event == SYNC_STEP;
-    if (!c->has_steps) return;
+    if (!c->has_steps || event == SYNC_ACCUMULATION || event == SYNC_NOTHING_SENT)
+        return;
     c->has_overflowed |= event == SYNC_OVERFLOW;
     if (event == SYNC_PASS || event == SYNC_OVERFLOW) {
-        if (!c->accumulates && c->groups < UINT8_MAX) c->groups++;
-        if (!c->accumulates) c->passes = 0;
+        if (!accumulates && c->groups < UINT8_MAX) c->groups++;
+        if (!accumulates) c->passes = 0;
         if (c->passes < UINT8_MAX) c->passes++;
     }
     /* The step after an overflow is skipped, and that after a state was saved is not reported. */

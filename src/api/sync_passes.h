@@ -27,15 +27,15 @@ enum { PASS_CURRENT, PASS_MAGNITUDES, PASS_SCHEDULE, PASS_PARKED };
 tally_status sync_passes_open(tally_state *passes, const tally_exchange *x,
                               size_t parked);
 
-/* Gives x the state of the pass that comes next.  step: the finished steps of the synchronizer.
- * accumulates: the gradients still hold the last result. */
-tally_status sync_passes_select(tally_state *passes, tally_exchange *x, uint64_t step,
-                                bool accumulates);
+/* Gives x the state of the pass that comes next.  step: the finished steps of the synchronizer. */
+tally_status sync_passes_select(tally_state *passes, tally_exchange *x, uint64_t step);
 
 /* Zeroes the state of that pass, except for its levels. */
 void sync_passes_clear(tally_state *passes, tally_exchange *x, uint64_t step);
 
 typedef enum sync_event {
+    SYNC_ACCUMULATION, /* the next pass adds to the last result */
+    SYNC_NOTHING_SENT,
     SYNC_PASS,
     SYNC_OVERFLOW,
     SYNC_STEP,

@@ -137,6 +137,27 @@ Test(sync_gradients, recovers_from_a_spike_and_from_a_change_of_scale)
     for_each_method(check_scales);
 }
 
+static tally_status check_huge_first_step(tally_comm *c, void *m)
+{
+    loop l;
+
+    TALLY_TRY(open_loop(&l, c, m));
+    for (int step = 0; step < 4; step++) {
+        for (int task = 0; task < 3; task++) {
+            TALLY_TRY(pass(&l, m, 3 * step + task, step ? 1 : 1e6));
+            cr_expect(step < 2 || norm(&l) < SIZE, "step %d, pass %d", step, task);
+        }
+        tally_sync_optimizer_step(l.s);
+    }
+    tally_sync_close(l.s);
+    return TALLY_OK;
+}
+
+Test(sync_gradients, recovers_from_a_huge_first_step_of_several_passes)
+{
+    for_each_method(check_huge_first_step);
+}
+
 static tally_status check_spike(tally_comm *c, void *m)
 {
     loop l;
@@ -229,6 +250,7 @@ static tally_status accumulate(loop *l, int seed, double size)
     tally_real held[TENSORS][SIZE];
     const tally_real *earlier[] = {held[0], held[1]};
 
+    tally_sync_accumulate(l->s);
     memcpy(held, l->g, sizeof held);
     fill(l, seed, size);
     for (int t = 0; t < TENSORS; t++)

@@ -8,8 +8,7 @@
 use_pytorch_2
 use_package
 
-loops=(17 23 84) # batch norm on one rank, copied and discarded gradients, a table, spikes, overflows, a rollback
-# The vote misses its margin on the seeds 113, 159 and 190, which copy and discard many gradients in each step.
-[[ -z ${TALLY_TEST_FULL:-} ]] || loops=(0-112 114-158 160-189 191-199)
+loops=(17 23 84 159) # batch norm on one rank, copied and discarded gradients, a table, spikes, overflows, a rollback
+[[ -z ${TALLY_TEST_FULL:-} ]] || loops=(0-199)
 "$python" "$root/tests/python/loops/compare.py" "${loops[@]}" || fail "some loops differ from torchrun's"
 finish

@@ -145,6 +145,7 @@ _PLAIN: dict[str, tuple[type | None, tuple[type, ...]]] = {
     "tally_stall_status": (_INT, ()),
     "tally_sync_is_table": (_INT, (_POINTER, _SIZE)),
     "tally_sync_optimizer_step": (None, (_POINTER,)),
+    "tally_sync_accumulate": (None, (_POINTER,)),
     "tally_sync_magnitudes": (_POINTER, (_POINTER,)),
     "tally_sync_steps": (ctypes.c_uint64, (_POINTER,)),
     "tally_sync_close": (None, (_POINTER,)),
