@@ -1,0 +1,1 @@
+"""The rows of bench/width.  Each module but timing and inputs has a function rows()."""
