@@ -249,10 +249,6 @@ def edit_texts(column: Column, edit: Callable[[str], str]) -> Column:
     return replace(column, values=np.frombuffer(b"".join(texts), np.uint8), offsets=np.cumsum([0, *map(len, texts)]))
 
 
-def missing(rows: int) -> Column:
-    return Column(FLOAT32, UNDECLARED, np.broadcast_to(np.float32("nan"), rows))
-
-
 def write(file: IO[bytes], names: Sequence[str], columns: Sequence[Column], rows: int) -> None:
     columns = [c if c.is_null is None or c.is_null.any() else replace(c, is_null=None) for c in columns]
     step, groups = min(max(_GROUP_CELLS // len(columns), _GROUP_ROWS_MIN), _GROUP_ROWS_MAX), []

@@ -5,9 +5,12 @@
 
 #include "data/tabular/csv/typed_values.h"
 
+#include "base/text.h"
 #include "data/tabular/matrix.h"
 
+#include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 /* The shortest text that reads back as x, as in a CSV file of pandas. */
 static void print_real(double x, bool is_single, tally_strbuf *to)
@@ -74,6 +77,66 @@ static void profile_dates(tally_date_profile *p, const tally_arrow_column *c,
     }
 }
 
+/* ---- the errors of a DataFrame that is predicted ---- */
+
+static const char *name_of(const tally_csv_slot *s, char index[24])
+{
+    snprintf(index, 24, "%zu", s->place);
+    return *s->to->name ? s->to->name : index;
+}
+
+static bool has_only_words(const tally_labels *l)
+{
+    char name[TALLY_WORD_MOST];
+
+    for (size_t i = 0; i < l->count; i++) {
+        tally_labels_name(l, i, name);
+        if (tally_text_real(name, &(double){0}) || strcasecmp(name, "true") == 0 ||
+            strcasecmp(name, "false") == 0)
+            return false;
+    }
+    return l->count > 0;
+}
+
+/* Among words, a number that a program passes is probably the index of a category. */
+static tally_status check_number(const tally_csv_values *v, const tally_csv_slot *s,
+                                 double x)
+{
+    const bool is_numeric = s->to->kind == TALLY_NUMBER;
+    char index[24], first[TALLY_WORD_MOST];
+
+    if (is_numeric ? !isfinite(x) || isfinite((tally_real)x)
+                   : isnan(x) || !has_only_words(&s->to->words))
+        return TALLY_OK;
+    if (is_numeric)
+        return TALLY_FAIL(FORMAT,
+                          "sample %zu has %g in column %s; expected a finite number",
+                          v->rows, x, name_of(s, index));
+    tally_labels_name(&s->to->words, 0, first);
+    return TALLY_FAIL(MISMATCH,
+                      "column %s has the value %s; expected a category such as '%s'",
+                      name_of(s, index), (const char *)v->cell.at, first);
+}
+
+/* Returns TALLY_MISMATCH for a value of the wrong type. */
+static tally_status read_predicted_cell(tally_csv_values *v, const tally_csv_slot *s,
+                                        const tally_arrow_column *c, size_t row,
+                                        tally_real *to)
+{
+    char index[24], reason[1024];
+
+    if (c->type <= TALLY_ARROW_FLOAT64 && !tally_arrow_is_null(c, row))
+        TALLY_TRY(check_number(v, s, tally_arrow_number(c, row)));
+    const tally_status status = read_cell(v, s, c, to);
+
+    if (status != TALLY_FORMAT || s->to->kind != TALLY_NUMBER || s->to->date.order)
+        return status;
+    snprintf(reason, sizeof reason, "%s", tally_error_sentence());
+    return TALLY_FAIL(MISMATCH, "column %s is numeric; %s", name_of(s, index), reason);
+}
+
+/* ---- the interface ---- */
+
 tally_status tally_typed_value_read(tally_csv_values *v, const tally_csv_slot *s,
                                     const tally_arrow_reader *a, size_t row,
                                     tally_real *to)
@@ -106,5 +169,6 @@ tally_status tally_typed_value_read(tally_csv_values *v, const tally_csv_slot *s
         }
     }
     TALLY_TRY(print_cell(v, a, c, row));
-    return read_cell(v, s, c, to);
+    return v->has_model_units ? read_predicted_cell(v, s, c, row, to)
+                              : read_cell(v, s, c, to);
 }
