@@ -100,6 +100,20 @@ TALLY_API tally_status tally_inference_read_table(tally_inference *model,
                                                   const char *path, double *x,
                                                   size_t *count);
 
+/* The same for one row in memory, with little work for each call.  `cells` has `size` bytes without padding: for each
+ * input column a letter, then a value of 8 bytes in the machine's byte order.
+ *
+ *     d  a double; NaN is missing    q  an int64_t    t  the same, of nanoseconds since 1970 without a time zone
+ *     f  a float, and 4 unused bytes                  s  the size of a text in UTF-8, which follows
+ *
+ * Also returns TALLY_MISMATCH for a word among numbers, or a number among words. */
+TALLY_API tally_status tally_inference_read_row(tally_inference *model,
+                                                const char *cells, size_t size,
+                                                double *x);
+
+/* Whether finite numbers are inputs as they are: the table has no categories, no dates and no option `missing`. */
+TALLY_API bool tally_inference_takes_numbers(tally_inference *model);
+
 /* The schema of the training data as JSON, as in the run's manifest.  Valid until the model is
  * closed; NULL if it has none, or memory is short. */
 TALLY_API const char *tally_inference_schema(tally_inference *model);

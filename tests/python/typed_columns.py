@@ -21,6 +21,7 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 
 import tally
+from tally import _columns
 
 ROOT = Path(__file__).resolve().parents[2]
 QUICK = {"steps": 30, "threads": 1, "quiet": True, "model": "softmax"}
@@ -320,6 +321,47 @@ def check_stored_runs(_):
     model = tally.train("table.parquet", "y", **QUICK)
     np.testing.assert_allclose(predict_file(model, "format-1.columns")[1], model.predict(table[:40])[:, 1], atol=1e-5)
     os.chdir("..")
+
+
+def check_single_rows(rng):
+    """One row gives the values, warnings and errors of a table that has it twice, whatever was predicted before."""
+    n, now = 200, pd.Timestamp("2024-03-04 05:06:07.123456789")
+    days = pd.Timestamp("2024-01-01") + pd.to_timedelta(rng.integers(0, 9000, n), "h")
+    frame = pd.DataFrame({"y": rng.integers(0, 2, n), "x": rng.normal(size=n), "word": rng.choice(["NA", "é"], n),
+                          "level": pd.Categorical(rng.choice([0.1, 2], n)), "text": days.strftime("%d/%m/%Y"),
+                          "share": rng.choice(["1,5%", "20,25%", "3%"], n), "flag": rng.random(n) < 0.5,
+                          "zoned": days.tz_localize("UTC").tz_convert("Europe/Berlin")})
+    model = tally.train(frame, "y", data__missing="0.3+1900-01-01", **QUICK)
+
+    def outcome(table):
+        try:
+            x, warning = warning_of(model._encode_table, table)
+        except (TypeError, tally.TallyError) as error:
+            return repr(error)
+        return str(x[0].tolist()), warning.replace("has 2 values", "has 1 value")
+
+    row = {**frame[:1].to_dict("list"), "level": [2], "zoned": [days[0].to_pydatetime()]}
+    base = frame[:1].assign(level=2, zoned=days[:1])
+    assert _columns.pack_row(row, model.columns) and _columns.pack_row(base, model.columns)
+    cells = [0.1, 0.3, 2, 2 ** 63, 1e300, np.inf, np.nan, None, pd.NA, pd.NaT, True, np.float32(0.1), "NA", "é", "",
+             "1.5", "1,5", "13/01/2024", "01/13/2024", "03/04/2024", b"NA", now.date(), now]
+    columns = [pd.Series([x], dtype=t) for x in (0.1, 0.3, None) for t in ("f4", "f8", "float[pyarrow]", "O")]
+    columns += [pd.Series([x], dtype=t) for x in (1, None) for t in ("Int64", "boolean", "string", "m8[s]", "M8[s]")]
+    columns += [pd.Series([x]) for x in (now, pd.Timestamp("1900-01-01"), now.tz_localize("Asia/Tokyo"), "é", True)]
+    columns += [column.astype("category") for column in columns[:2] + columns[-5:]]
+    for name in model.columns:
+        for cell in cells:
+            one = {**row, name: [cell]}
+            wanted = outcome({key: 2 * column for key, column in one.items()})
+            assert outcome(one) == wanted == outcome([{key: x for key, (x,) in one.items()}]), (name, cell)
+        for column in columns:
+            one = base.assign(**{name: column}).iloc[:, ::-1]
+            assert outcome(one) == outcome(one.iloc[[0, 0]]), (name, column)
+    day_first, month_first = ({**row, "text": [text]} for text in ("13/01/2024", "01/13/2024"))
+    assert outcome(day_first) == outcome(month_first) == outcome({**row, "text": ["2024-01-13"]})
+    records = frame[:2].to_dict("records")
+    del records[0]["x"]
+    np.testing.assert_array_equal(model.predict(records), model.predict(pd.DataFrame(records)))
 
 
 def check_stored_encodings(_):

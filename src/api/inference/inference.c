@@ -350,6 +350,7 @@ tally_status tally_inference_open(tally_inference **model, const char *path,
 void tally_inference_close(tally_inference *model)
 {
     if (!model) return;
+    tally_inference_close_row_reader(model);
     free(model->schema_text);
     free(model->name_text);
     free(model->names);

@@ -50,6 +50,7 @@ struct tally_inference {
     tally_output_heads heads;        /* what the network's outputs mean */
     tally_logits logits;             /* the network */
     tally_checkpoint weights;
+    struct tally_inference_table *row_reader; /* opened by its first use */
     char warning[512];
 
     /* Filled by tally_inference_open only. */
@@ -89,6 +90,10 @@ tally_status tally_inference_fill_info(tally_inference *m);
 
 /* TALLY_UNSUPPORTED when the run normalized its inputs and did not record how. */
 tally_status tally_inference_check_encoding(const tally_inference *m);
+
+/* ---- table.c ---- */
+
+void tally_inference_close_row_reader(tally_inference *m);
 
 /* ---- predict.c ---- */
 

@@ -10,9 +10,12 @@ import datetime
 import decimal
 import json
 import numbers
+import struct
 import sys
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import IO, Any
 
 import numpy as np
@@ -264,3 +267,29 @@ def write(file: IO[bytes], names: Sequence[str], columns: Sequence[Column], rows
     footer = json.dumps({"columns": described, "groups": groups}).encode()
     file.write(footer + len(footer).to_bytes(8, "little"))
     file.flush()
+
+
+_pack_integer = struct.Struct("=cq").pack
+_PACKERS: dict[Any, Callable[[Any], bytes]] = {
+    **dict.fromkeys((float, np.float64, np.float32, np.dtype("f8")), partial(struct.Struct("=cd").pack, b"d")),
+    **dict.fromkeys((int, np.int64, np.int32), partial(_pack_integer, b"q")),
+    **dict.fromkeys((str, np.str_, bool, np.bool_, datetime.date, datetime.datetime),
+                    lambda x: _pack_integer(b"s", len(text := str(x).encode())) + text),
+    **{np.dtype(f"M8[{u}]"): lambda x: _pack_integer(b"t", x.value) if x == x else _PACKERS[str]("") for u in _TICKS},
+    np.dtype("f4"): partial(struct.Struct("=cf4x").pack, b"f"), type(None): lambda _: _pack_integer(b"s", 0)}
+
+
+def pack_row(table: Any, names: list[str]) -> bytes | None:
+    """The cells for tally_inference_read_row; None unless the dict or DataFrame has one row of common types."""
+    with suppress(AttributeError, KeyError, OverflowError, ValueError, struct.error):
+        if type(table) is dict and set(map(type, columns := [table[name] for name in names])) == {list}:
+            return b"".join([_PACKERS[type(x)](x) for x, in columns])
+        if hasattr(type(table), "iloc") and len(table) == 1:
+            keys, row = table.columns.tolist(), {}
+            for block in table._mgr.blocks:  # the public methods of pandas take ten times as long as a prediction
+                dtype, cells = block.dtype, block.values[:, 0].tolist() if block.values.ndim == 2 else [block.values[0]]
+                is_typed = dtype.kind in "fmM" or (isinstance(x := cells[0], (float, np.float32)) and x == x)
+                for k, x in zip(block.mgr_locs.as_array.tolist(), cells):
+                    row[str(keys[k])] = x, dtype if is_typed else type(x)
+            return b"".join([_PACKERS[t](x) for x, t in map(row.__getitem__, names)]) if len(row) == len(keys) else None
+    return None

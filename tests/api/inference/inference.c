@@ -99,6 +99,31 @@ Test(inference, reads_a_table_file)
     tally_inference_close(m);
 }
 
+Test(inference, reads_a_row_in_memory)
+{
+    tally_inference *m = train_table();
+    char row[] = "q........s........tan";
+    const size_t size = sizeof row - 1;
+    double x[2];
+
+    memcpy(row + 1, &(int64_t){1700000003}, 8);
+    memcpy(row + 10, &(int64_t){3}, 8);
+    cr_expect_not(tally_inference_takes_numbers(m));
+    expect_ok(tally_inference_read_row(m, row, size, x));
+    cr_expect(fabs(x[0] - 1700000003) < 1e-6 && (int)x[1] == -1);
+    cr_expect_not_null(strstr(tally_inference_warning(m), "\"tan\""));
+    for (size_t n = 0; n < size; n++)
+        expect_fail(tally_inference_read_row(m, row, n, x), FORMAT, "truncated");
+    expect_fail(tally_inference_read_row(m, row, size + 1, x), FORMAT, "more than 2");
+    strcpy(row + 18, "red");
+    expect_ok(tally_inference_read_row(m, row, size, x));
+    cr_expect_eq((int)x[1], 1);
+    cr_expect_str_eq(tally_inference_warning(m), "");
+    row[9] = 'q';
+    expect_fail(tally_inference_read_row(m, row, 18, x), MISMATCH, "such as 'blue'");
+    tally_inference_close(m);
+}
+
 Test(inference, reads_cells_and_sparse_rows_as_in_training)
 {
     tally_inference *m = train_table();
