@@ -49,6 +49,7 @@ static tally_cell take(tally_cell *rest)
     const char *first = p;
 
     for (int depth = 0; p < end; p++) {
+        if (*p >= '-' && *p <= '9') continue;
         if (quote && *p == '\\' && p + 1 < end)
             p++;
         else if (quote ? *p == quote : *p == '"' || *p == '\'')
@@ -56,8 +57,9 @@ static tally_cell take(tally_cell *rest)
         else if (!quote && !depth && p > first &&
                  (*p == ',' || *p == ':' || (unsigned char)*p <= ' '))
             break;
-        else if (!quote && (*p < '+' || *p > '9'))
-            depth += is_in(*p, "[{(") - is_in(*p, "]})");
+        else if (!quote)
+            depth += (*p == '[' || *p == '{' || *p == '(') -
+                     (*p == ']' || *p == '}' || *p == ')');
     }
     *rest = (tally_cell){p, (uint32_t)(end - p)};
     return (tally_cell){first, (uint32_t)(p - first)};
@@ -72,7 +74,7 @@ static tally_cell plain(tally_cell c)
 
     if (open && (strncmp(c.at, "np.", 3) == 0 || is_in(open[1], "'[")))
         c = take(&(tally_cell){open + 1, c.n - (uint32_t)(open - c.at) - 2});
-    return c.n && c.at[c.n - 1] > '9' &&
+    return c.n && c.at[c.n - 1] > '9' && !tally_cell_is_nested(&c) &&
                    tally_cell_is_one_of(
                        &c, "null+None+nan+NaN+NaT+<NA>+inf+-inf+Infinity+-Infinity")
                ? (tally_cell){empty}
@@ -161,8 +163,8 @@ static void walk_value(walk *w, tally_cell c)
         w->has_failed =
             !rest.n || *rest.at != ':' || length + key.n + 2 > sizeof w->path;
         if (w->has_failed) break;
-        snprintf(w->path + length, sizeof w->path - length, ".%.*s", (int)key.n,
-                 key.at);
+        w->path[length] = '.';
+        *(char *)mempcpy(w->path + length + 1, key.at, key.n) = '\0';
         rest = (tally_cell){rest.at + 1, rest.n - 1};
         walk_value(w, plain(take(&rest)));
     }
@@ -179,7 +181,7 @@ static void walk_cell(walk *w, const char *name, tally_cell c,
 
     for (uint32_t i = 0; text && i < c.n; i += c.doubled && c.at[i] == '"' ? 2 : 1)
         text[n++] = c.at[i];
-    snprintf(w->path, sizeof w->path, "%s", name);
+    *(char *)mempcpy(w->path, name, strnlen(name, sizeof w->path - 1)) = '\0';
     if (text) walk_value(w, plain(tally_cell_trimmed(&(tally_cell){text, n})));
 }
 
