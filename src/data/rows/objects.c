@@ -1,7 +1,7 @@
 /* objects.c — reads the JSON objects of a file one by one.
  *
  * The end of an object is found by counting braces, so an object may span lines, as in an
- * indented array.  Only one is in memory at a time.  jansson parses it. */
+ * indented array.  Only one is in memory at a time. */
 
 #include "data/rows/objects.h"
 
@@ -48,24 +48,26 @@ static tally_status skip_separators(tally_objects *r, int *c)
  * string, before a line that starts another object of JSON Lines, or with the file. */
 static tally_status measure(tally_objects *r, size_t *n)
 {
+    static const bool is_syntax[256] = {[0] = 1,   ['\n'] = 1, ['"'] = 1, ['\\'] = 1,
+                                        ['['] = 1, [']'] = 1,  ['{'] = 1, ['}'] = 1};
     const tally_stream *s = r->stream;
-    bool in_string = false, escaped = false;
-    size_t depth = 0;
+    size_t depth = 0, escaped = 0; /* the offset of the last escaped byte */
+    bool in_string = false;
 
-    for (*n = 0; *n < TALLY_RECORD_BYTES_MOST; ++*n) {
-        int c = 0;
+    for (size_t i = 0;; i++) {
+        while (!is_syntax[(uint8_t)s->at[r->at + i]])
+            i++;
+        if ((*n = i) >= TALLY_RECORD_BYTES_MOST) break;
+        if (r->at + i == s->used) TALLY_TRY(peek(r, i, &(int){0}));
+        const char c = s->at[r->at + i];
 
-        if (r->at + *n < s->used)
-            c = (unsigned char)s->at[r->at + *n];
-        else
-            TALLY_TRY(peek(r, *n, &c));
-        if (r->at + *n == s->used || (in_string && c == '\n')) return TALLY_OK;
+        if (r->at + i == s->used || (in_string && c == '\n')) return TALLY_OK;
         if (in_string) {
-            in_string = escaped || c != '"';
-            escaped = !escaped && c == '\\';
+            in_string = i == escaped || c != '"';
+            if (i != escaped && c == '\\') escaped = i + 1;
             continue;
         }
-        if (c == '{' && depth == 1 && s->at[r->at + *n - 1] == '\n') return TALLY_OK;
+        if (c == '{' && depth == 1 && s->at[r->at + i - 1] == '\n') return TALLY_OK;
         in_string = c == '"';
         depth += c == '{' || c == '[';
         if ((c == '}' || c == ']') && --depth == 0) {
@@ -78,40 +80,31 @@ static tally_status measure(tally_objects *r, size_t *n)
                       s->name, r->line, TALLY_RECORD_BYTES_MOST >> 20);
 }
 
-/* Whether the text of an object has a key that is not among r->spellings, to which it adds them, or more
- * keys than any before. */
-static bool has_new_key(tally_objects *r, const char *at, const char *end)
+/* Most objects are exactly one line, and need not be measured. */
+static bool split_line(tally_objects *r, tally_json_members *m)
 {
-    const size_t known = json_object_size(r->spellings);
-    tally_passage string = {at, 0};
-    size_t count = 0;
+    const char *text = r->stream->at + r->at;
+    size_t n = r->at && text[-1] != '\n' ? 0 : (size_t)(strchrnul(text, '\n') - text);
 
-    for (int depth = 0; at < end; at++) {
-        if (*at == '"') {
-            for (string.at = ++at; at < end && *at != '"';)
-                at += 1 + (*at == '\\');
-            string.n = (size_t)(at - string.at);
-        } else if (*at != ':') {
-            depth += (*at == '{') - (*at == '}');
-        } else if (depth == 1) {
-            count++;
-            if (!json_object_getn(r->spellings, string.at, string.n))
-                json_object_setn_new_nocheck(r->spellings, string.at, string.n,
-                                             json_true());
-        }
-    }
-    return json_object_size(r->spellings) > known || count > r->max_keys;
+    n -= n && text[n - 1] == '\r';
+    r->text = (tally_passage){text, n};
+    if (!n || n > TALLY_RECORD_BYTES_MOST || text[n - 1] != '}' ||
+        tally_json_members_split(m, r->text, NULL))
+        return false;
+    r->at += n;
+    return true;
 }
 
 /* *is_bad_line <- whether a failure concerns only this line. */
-static tally_status parse_next(tally_objects *r, json_t **record, bool *is_bad_line)
+static tally_status parse_next(tally_objects *r, json_t **record, tally_json_members *m,
+                               bool *is_bad_line)
 {
     const tally_stream *s = r->stream;
     json_error_t error;
     size_t n;
     int c = -1;
 
-    *record = NULL;
+    r->text.n = 0;
     if (s->binary)
         return TALLY_FAIL(FORMAT, "%s is an archive or an array, expected JSON Lines",
                           s->name);
@@ -128,18 +121,18 @@ static tally_status parse_next(tally_objects *r, json_t **record, bool *is_bad_l
         return TALLY_FAIL(FORMAT,
                           "%s:%zu: expected a JSON object, such as {\"text\": \"...\"}",
                           s->name, r->line);
+    if (!record && split_line(r, m)) return TALLY_OK;
     TALLY_TRY(measure(r, &n));
     const char *text = s->at + r->at;
 
-    const bool is_skipped = r->spellings && !has_new_key(r, text, text + n);
-
-    *record = is_skipped ? json_null() : tally_json_parse(text, n, &error);
-    const bool has_failed = !is_skipped && !*record;
-
-    if (has_failed) json_object_clear(r->spellings);
     r->text = (tally_passage){text, n};
-    *is_bad_line = has_failed;
-    if (has_failed)
+    if (record) *record = tally_json_parse(text, n, &error);
+    const tally_status status = !record   ? tally_json_members_split(m, r->text, &error)
+                                : *record ? TALLY_OK
+                                          : TALLY_FORMAT;
+
+    *is_bad_line = status == TALLY_FORMAT;
+    if (*is_bad_line)
         return TALLY_FAIL(
             FORMAT, "%s:%zu: invalid JSON: %s", s->name,
             r->line + (r->in_array && error.line > 0 ? (size_t)error.line - 1 : 0),
@@ -147,14 +140,15 @@ static tally_status parse_next(tally_objects *r, json_t **record, bool *is_bad_l
     for (const char *p = text; (p = memchr(p, '\n', n - (size_t)(p - text))); p++)
         r->newlines++;
     r->at += n;
-    return TALLY_OK;
+    return status;
 }
 
-tally_status tally_objects_next(tally_objects *r, json_t **record)
+tally_status tally_objects_next(tally_objects *r, json_t **record,
+                                tally_json_members *m)
 {
     for (;;) {
         bool is_bad_line = false;
-        const tally_status status = parse_next(r, record, &is_bad_line);
+        const tally_status status = parse_next(r, record, m, &is_bad_line);
 
         if (!is_bad_line || r->in_array) return status;
         TALLY_TRY(tally_unusable_add(r->unusable, r->stream->name, r->line));
@@ -175,20 +169,21 @@ void tally_keys_keep_widest(json_t *widest, json_t *object)
 
 tally_status tally_objects_list_keys(tally_stream *s, json_t *keys, json_t *widest)
 {
-    json_auto_t *spellings = json_object();
+    __attribute__((cleanup(tally_json_members_close)))
+    tally_json_members m = {.is_keys_only = true};
     tally_unusable_rows unusable = {.is_continued = true};
-    tally_objects o = {s, &unusable, .spellings = spellings};
+    tally_objects o = {s, &unusable};
 
     while (json_object_size(keys) <= TALLY_CELLS_MOST) {
-        json_auto_t *record = NULL;
+        TALLY_TRY(tally_objects_next(&o, NULL, &m));
+        if (!o.text.n) break;
+        json_auto_t *own = m.count > json_object_size(widest) ? json_object() : NULL;
 
-        o.max_keys = json_object_size(widest);
-        TALLY_TRY(tally_objects_next(&o, &record));
-        if (!record) break;
-        tally_keys_keep_widest(widest, record);
-        for (void *k = json_object_iter(record); k;
-             k = json_object_iter_next(record, k))
-            json_object_set_new(keys, json_object_iter_key(k), json_true());
+        for (size_t i = 0; i < m.count; i++) {
+            json_object_set_new_nocheck(keys, m.at[i].key.at, json_true());
+            if (own) json_object_set_new(own, m.at[i].key.at, json_true());
+        }
+        tally_keys_keep_widest(widest, own);
     }
     return TALLY_OK;
 }

@@ -3,11 +3,8 @@
 #ifndef TALLY_DATA_ROWS_OBJECTS_H
 #define TALLY_DATA_ROWS_OBJECTS_H
 
-#include "base/strbuf.h"
-#include "data/io/stream.h"
+#include "data/rows/members.h"
 #include "data/rows/unusable.h"
-
-#include <jansson.h>
 
 enum { TALLY_RECORD_BYTES_MOST = 16 << 20 };
 
@@ -20,20 +17,17 @@ typedef struct tally_objects {
     uint64_t bytes;                /* of the windows before this one */
     size_t at, newlines; /* the position in the window, and the lines before it */
     bool started, in_array;
-    json_t *spellings; /* of the keys so far, while they are listed */
-    size_t max_keys;   /* of one object */
 } tally_objects;
 
-/* *record <- the next object, which the caller releases, or NULL at the end.  The file is
- * JSON Lines or one array of objects.  Returns TALLY_FORMAT with the line, or fails as the
- * stream does. */
-tally_status tally_objects_next(tally_objects *r, json_t **record);
+/* Reads the next object into *record, which the caller releases, or else into m.  At the end, r->text is empty.  The
+ * file is JSON Lines or one array of objects.  Returns TALLY_FORMAT with the line, or fails as the stream does. */
+tally_status tally_objects_next(tally_objects *r, json_t **record,
+                                tally_json_members *m);
 
 /* `widest` gets the keys of the object, in their order, if that has more. */
 void tally_keys_keep_widest(json_t *widest, json_t *object);
 
-/* Adds the keys of all objects of a stream to the object `keys`.  Only one that has a new key, or
- * that replaces `widest`, is parsed. */
+/* Adds the keys of all objects of a stream to the object `keys`. */
 tally_status tally_objects_list_keys(tally_stream *s, json_t *keys, json_t *widest);
 
 #endif

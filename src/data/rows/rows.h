@@ -26,8 +26,8 @@ typedef struct tally_row_reader {
     json_t *class_names;   /* by column, of the indices in a Parquet or Arrow file */
     bool has_objects;      /* the file is not delimited text */
     tally_records record;  /* the current row */
-    json_t *object;   /* the same, if the file has objects; NULL in a table of Arrow */
-    const char *json; /* and its text, unless the file is Parquet or Arrow */
+    json_t *object;        /* the same, of TALLY_ROWS_EXAMPLES */
+    tally_passage json;    /* its text, in a file of JSON */
     tally_row_counts counts;
     uint64_t hash; /* of the cells of objects */
 
@@ -38,9 +38,11 @@ typedef struct tally_row_reader {
     json_t *partitions;       /* partitions.h */
     tally_cell *partition;    /* the last cells of each row of delimited text */
     size_t partition_count;
-    json_t *queue; /* [object, line, text] of each row that has been read ahead */
+    tally_json_members members,
+        constants; /* of the current object, and of the partitions */
+    json_t *queue; /* [text, line] of each object that has been read ahead */
     size_t taken;  /* of those */
-    json_t *keys;  /* of the columns */
+    json_t *keys;  /* by key, an array of its columns */
     tally_arena cells;
 } tally_row_reader;
 

@@ -12,6 +12,7 @@
 #include "base/allocation.h"
 #include "base/text.h"
 #include "data/io/file_name.h"
+#include "data/json.h"
 #include "data/rows/arrow_rows.h"
 
 #include <ctype.h>
@@ -209,17 +210,22 @@ static tally_status keep_object(predict_writer *w, const tally_records *cells)
  * digits of any number. */
 static tally_status keep_original(predict_writer *w, const tally_row_reader *row)
 {
-    json_auto_t *object = json_incref(row->object);
+    const bool has_text = row->json.n && memchr(row->json.at, ':', row->json.n) &&
+                          !json_object_size(row->partitions);
+    json_auto_t *object = row->json.n && !has_text
+                              ? tally_json_parse(row->json.at, row->json.n, NULL)
+                              : json_incref(row->object);
 
-    if (!object) TALLY_TRY(tally_arrow_rows_object(row, &object));
-    const bool has_text =
-        row->json && json_object_size(object) && !json_object_size(row->partitions);
+    if (row->json.n)
+        json_object_update_missing(object, row->partitions);
+    else if (!object)
+        TALLY_TRY(tally_arrow_rows_object(row, &object));
     TALLY_SCOPED char *dumped = has_text ? NULL : json_dumps(object, JSON_COMPACT);
-    const char *text = has_text ? row->json : dumped;
+    const tally_passage text = has_text ? row->json : tally_passage_of(dumped);
     const size_t from = w->line.n;
 
-    if (!text) return TALLY_FAIL(MEMORY, "no memory for a row as JSON");
-    tally_strbuf_add(&w->line, text, strlen(text) - 1);
+    if (!text.n) return TALLY_FAIL(MEMORY, "no memory for a row as JSON");
+    tally_strbuf_add(&w->line, text.at, text.n - 1);
     TALLY_TRY(tally_strbuf_status(&w->line));
     for (char *p = line_at(w, from); (p = strpbrk(p, "\r\n"));)
         *p = ' ';
