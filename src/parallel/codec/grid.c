@@ -19,6 +19,7 @@
  * there is no bound relative to a value, so no contraction. */
 
 #include "kernels/vector/elementary.h"
+#include "kernels/vector/magnitudes.h"
 #include "parallel/codec/codec.h"
 #include "parallel/codec/pack.h"
 
@@ -170,13 +171,8 @@ static double distortion(const tally_codec *k, size_t count)
 
 static float measure_range(const levels *l, const tally_real *v, size_t n)
 {
-    double sum = 0, max = 0;
-
-    for (size_t i = 0; i < n; i++) {
-        sum += fabs((double)v[i]);
-        max = fabs((double)v[i]) > max ? fabs((double)v[i]) : max;
-    }
-    return (float)(l->count == 2 || isnan(sum) ? sum / (double)n : max);
+    return l->count == 2 ? tally_mean_magnitude(v, n, TALLY_BOTH_SIDES, false, n)
+                         : tally_max_magnitude(v, n);
 }
 
 /* The levels of the block that begins with value `at`. */

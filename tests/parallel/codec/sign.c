@@ -1,5 +1,6 @@
 #include "tally/codec.h"
 
+#include "parallel/codec/pass.h"
 #include "parallel/codec/specs.h"
 #include "support/expect.h"
 
@@ -107,4 +108,16 @@ Test(sign, refuses_scales_and_bits_that_are_none)
     expect_fail(tally_codec_decode(&k, piece, room, size, v), FORMAT,
                 "bits are set beyond the 3 values");
     tally_codec_close(&k);
+}
+
+/* In order, the small terms are lost and the sum is halfway between two floats.  In lanes it is more. */
+Test(sign, the_scale_is_that_of_a_sum_in_order)
+{
+    tally_real x[64] = {1, (tally_real)0x1p-24}, q[64];
+    uint64_t bytes[2];
+
+    for (size_t i = 2; i < 64; i++)
+        x[i] = (tally_real)0x1p-54;
+    pass("sign", 0, x, 64, bytes, q);
+    cr_assert(eq(dbl, (double)q[0], 1.0 / 64));
 }
