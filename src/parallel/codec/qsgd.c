@@ -15,8 +15,7 @@
  * (2 s + 1)) bits: 4 bits for 7 levels. */
 
 #include "base/scalar.h"
-#include "kernels/bits/half.h"
-#include "kernels/vector/dot.h"
+#include "kernels/vector/magnitudes.h"
 #include "parallel/codec/codec.h"
 #include "parallel/codec/memory.h"
 #include "parallel/codec/pack.h"
@@ -79,26 +78,11 @@ static double distortion(const tally_codec *k, size_t count)
     return (n > 1 ? fmin(n / (s * s), sqrt(n) / s) : 0) + 1e-6;
 }
 
-/* Magnitudes have the order of their bits, in which NaN comes last.  Unlike a maximum of
- * floats, that of integers vectorizes. */
-static float maximum_norm(const tally_real *v, size_t n)
-{
-    int32_t max = 0;
-
-    for (size_t i = 0; i < n; i++) {
-        const int32_t bits = (int32_t)(tally_float_bits((float)v[i]) & INT32_MAX);
-
-        max = bits > max ? bits : max;
-    }
-    return tally_bits_float((uint32_t)max);
-}
-
 /* place is 0 where v or the norm leaves nothing to compare (NaN), and at most s: the
  * norm was rounded to float.  It is not negative, so that (int) rounds it down. */
 static void codes_of(const tally_real *v, const uint32_t *coin, size_t n, double norm,
                      double s, uint16_t *code)
 {
-    if (!(norm > 0)) norm = (double)INFINITY;
     for (size_t i = 0; i < n; i++) {
         double place = s * fabs((double)v[i]) / norm;
 
@@ -108,6 +92,26 @@ static void codes_of(const tally_real *v, const uint32_t *coin, size_t n, double
         level += tally_codec_uniform(coin[i]) < place - level;
         code[i] = (uint16_t)((int)s + (v[i] < 0 ? -level : level));
     }
+}
+
+/* The level is also ceil(place - coin), which floats give to within `error`.  Returns whether
+ * that decided every code as codes_of would. */
+static bool estimate_codes(const tally_real *v, const uint32_t *coin, size_t n,
+                           float norm, float s, uint16_t *code)
+{
+    const float scale = s / norm, error = (s + 1) * 0x1p-21F;
+    int undecided = 0;
+
+    if (s > 255 || !(norm > 1e-30F && norm < 1e30F)) return false;
+    for (size_t i = 0; i < n; i++) {
+        const float x =
+            fabsf((float)v[i]) * scale + (float)(int32_t)(~coin[i] >> 8) * 0x1p-24F;
+        const int level = (int)(x - error);
+
+        undecided |= level ^ (int)(x + error);
+        code[i] = (uint16_t)((int)s + (v[i] < 0 ? -level : level));
+    }
+    return !undecided;
 }
 
 /* A norm that is not finite, or too small to invert, gives zeros. */
@@ -131,8 +135,9 @@ static tally_status write_norm(const tally_coding *c, size_t at, size_t n)
     const tally_real *v = (const tally_real *)c->from + at;
     float *norm = c->to;
 
-    norm[at / o->bucket] = o->norm == GREATEST ? maximum_norm(v, n)
-                                               : (float)sqrt(tally_serial_dot(v, v, n));
+    norm[at / o->bucket] = o->norm == GREATEST
+                               ? tally_max_magnitude(v, n)
+                               : tally_mean_magnitude(v, n, TALLY_BOTH_SIDES, true, 1);
     return TALLY_OK;
 }
 
@@ -151,13 +156,14 @@ static tally_status encode_block(const tally_coding *c, size_t at, size_t n)
         const float norm = norms[(at + i) / bucket];
 
         run = tally_codec_run(at + i, n - i, bucket);
-        if (tally_codec_rounds_to_nearest(c->k)) {
+        if (tally_codec_rounds_to_nearest(c->k) || !(norm > 0)) {
             nearest_codes(v + i, run, norm, (float)o->levels, code + i);
             continue;
         }
         run = tally_min(run, TALLY_CHUNK);
         tally_codec_coins(c->k, c->piece, at + i, run, coin);
-        codes_of(v + i, coin, run, (double)norm, (double)o->levels, code + i);
+        if (!estimate_codes(v + i, coin, run, norm, (float)o->levels, code + i))
+            codes_of(v + i, coin, run, (double)norm, (double)o->levels, code + i);
     }
     tally_pack_codes(code, n, bits, to + tally_packed_bytes(at, bits));
     return TALLY_OK;

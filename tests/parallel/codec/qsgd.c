@@ -1,3 +1,4 @@
+#include "parallel/codec/codec.h"
 #include "parallel/codec/pass.h"
 #include "support/expect.h"
 
@@ -75,4 +76,30 @@ Test(qsgd, refuses_codes_and_norms_that_are_none)
     expect_fail(pass_back("qsgd", &bytes, 5, 1), FORMAT, "beyond the 1 values");
     bytes = 0x80000001 | (uint64_t)7 << 32;
     expect_fail(pass_back("qsgd", &bytes, 5, 1), FORMAT, "scale 0 is -1");
+}
+
+/* Among so many values, some lie too close to their coin for floats to decide. */
+Test(qsgd, levels_are_those_of_double_precision)
+{
+    tally_real x[TALLY_CHUNK], q[TALLY_CHUNK];
+    uint64_t bytes[TALLY_CHUNK];
+    uint32_t coin[TALLY_CHUNK];
+    size_t wrong = 0;
+    tally_codec k;
+
+    expect_ok(tally_codec_open(&k, "qsgd:levels=255,norm=inf", TALLY_CHUNK, 1, 0));
+    for (tally_piece piece = {.count = TALLY_CHUNK}; piece.step < 2000; piece.step++) {
+        for (size_t i = 0; i < TALLY_CHUNK; i++)
+            q[i] = x[i] = (tally_real)(3 - (double)i / 331);
+        expect_ok(tally_codec_round(&k, piece, q, bytes));
+        tally_codec_coins(&k, piece, 0, TALLY_CHUNK, coin);
+        for (size_t i = 0; i < TALLY_CHUNK; i++) {
+            const double place = 255 * (double)x[i] / 3;
+
+            wrong +=
+                round(85 * (double)q[i]) != ceil(place - tally_codec_uniform(coin[i]));
+        }
+    }
+    cr_assert(eq(sz, wrong, 0));
+    tally_codec_close(&k);
 }
