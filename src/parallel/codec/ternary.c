@@ -16,8 +16,11 @@
  * Without clipping the variance of a block of n is s |v|_1 - |v|^2 <= (sqrt(n) - 1) / 2
  * times |v|^2. */
 
+#include "kernels/vector/dot.h"
+#include "kernels/vector/magnitudes.h"
 #include "parallel/codec/codec.h"
 
+#include <endian.h>
 #include <math.h>
 #include <stddef.h>
 #include <string.h>
@@ -36,7 +39,11 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-enum { TRITS = 5 };
+enum {
+    TRITS = 5,
+    CODES = 243,
+    WORD = 8
+}; /* the trits of a byte are moved as one word */
 
 static size_t block_of(const tally_codec *k)
 {
@@ -48,9 +55,14 @@ static size_t blocks_of(const tally_codec *k, size_t count)
     return (count - 1) / block_of(k) + 1;
 }
 
+/* k->inner has a word of trits for each byte. */
 static tally_status open(tally_codec *k)
 {
     k->biased = ((const codec_ternary *)k->options)->clip > 0;
+    TALLY_TRY(tally_codec_allocate(k, (size_t)CODES * WORD));
+    for (size_t code = 0; code < CODES; code++)
+        for (size_t j = 0, rest = code; j < TRITS; j++, rest /= 3)
+            ((unsigned char *)k->inner)[code * WORD + j] = (unsigned char)(rest % 3);
     return TALLY_OK;
 }
 
@@ -68,19 +80,14 @@ static double distortion(const tally_codec *k, size_t count)
     return (sqrt((double)n) - 1) / 2 + 1e-6;
 }
 
-static double scale_of(const codec_ternary *o, const tally_real *v, size_t n)
+static float scale_of(const codec_ternary *o, const tally_real *v, size_t n)
 {
-    double squares = 0, most = 0;
+    const float max = tally_max_magnitude(v, n);
 
-    for (size_t i = 0; i < n; i++) {
-        double x = fabs((double)v[i]);
+    if (o->clip == 0) return max;
+    const float limit = (float)(o->clip * sqrt(tally_serial_dot(v, v, n) / (double)n));
 
-        squares += x * x;
-        most = x <= most || isnan(most) ? most : x; /* a NaN stays */
-    }
-    double sigma = sqrt(squares / (double)n);
-
-    return o->clip > 0 && most > o->clip * sigma ? o->clip * sigma : most;
+    return max > limit ? limit : max;
 }
 
 /* A value beyond s comes up every time: that is the clipping. */
@@ -95,15 +102,15 @@ static void toss(const tally_real *v, const uint32_t *coin, size_t n, double s,
         trit[i] = (unsigned char)(v[i] < 0 ? 2 * up[i] : up[i]);
 }
 
-/* n trits into ceil(n / 5) bytes; trits are 0 up to the next multiple of five. */
+/* n trits into ceil(n / 5) bytes; trits are 0 up to the next multiple of five, and three more
+ * are read.  The fifth byte of the product is their sum, into which no lower byte carries. */
 static void pack(const unsigned char *trit, size_t n, unsigned char *to)
 {
-    for (size_t j = 0; j < (n + TRITS - 1) / TRITS; j++) {
-        unsigned trits = 0;
+    for (size_t i = 0; i < n; i += TRITS) {
+        uint64_t word;
 
-        for (size_t t = TRITS; t > 0; t--)
-            trits = 3 * trits + trit[j * TRITS + t - 1];
-        to[j] = (unsigned char)trits;
+        memcpy(&word, trit + i, sizeof word);
+        *to++ = (unsigned char)(le64toh(word) * UINT64_C(0x0103091b51) >> 32);
     }
 }
 
@@ -112,7 +119,7 @@ static tally_status write_scale(const tally_coding *c, size_t at, size_t n)
     float *scale = c->to;
 
     scale[at / block_of(c->k)] =
-        (float)scale_of(c->k->options, (const tally_real *)c->from + at, n);
+        scale_of(c->k->options, (const tally_real *)c->from + at, n);
     return TALLY_OK;
 }
 
@@ -122,7 +129,7 @@ static tally_status encode_chunk(const tally_coding *c, size_t at, size_t n)
     const tally_real *v = c->from;
     float *scale = c->to;
     unsigned char *to = (unsigned char *)(scale + blocks_of(c->k, c->piece.count));
-    unsigned char trit[TALLY_CHUNK];
+    unsigned char trit[TALLY_CHUNK + WORD];
     uint32_t coin[TALLY_CHUNK];
 
     tally_codec_coins(c->k, c->piece, at, n, coin);
@@ -130,7 +137,7 @@ static tally_status encode_chunk(const tally_coding *c, size_t at, size_t n)
         run = tally_codec_run(at + i, n - i, block);
         toss(v + at + i, coin + i, run, (double)scale[(at + i) / block], trit + i);
     }
-    memset(trit + n, 0, TALLY_CHUNK - n);
+    memset(trit + n, 0, WORD);
     pack(trit, n, to + at / TRITS);
     return TALLY_OK;
 }
@@ -145,14 +152,12 @@ static tally_status encode(tally_codec *k, tally_piece piece, const tally_real *
     return tally_codec_each(&c, TALLY_CHUNK, encode_chunk);
 }
 
-static void unpack(const unsigned char *from, size_t n, unsigned char *trit)
+/* The bytes have passed check_trits. */
+static void unpack(const unsigned char *table, const unsigned char *from, size_t n,
+                   unsigned char *trit)
 {
-    for (size_t i = 0; i < n; i += TRITS) {
-        unsigned trits = *from++;
-
-        for (size_t j = 0; j < TRITS; j++, trits /= 3)
-            trit[i + j] = (unsigned char)(trits % 3);
-    }
+    for (size_t i = 0; i < n; i += TRITS)
+        memcpy(trit + i, table + (size_t)WORD * *from++, WORD);
 }
 
 static void values_of(const unsigned char *trit, size_t n, float s, tally_real *v)
@@ -193,9 +198,9 @@ static tally_status decode_chunk(const tally_coding *c, size_t at, size_t n)
     const size_t block = block_of(c->k);
     const float *scale = c->from;
     tally_real *v = c->to;
-    unsigned char trit[TALLY_CHUNK];
+    unsigned char trit[TALLY_CHUNK + WORD];
 
-    unpack(trits_in(c) + at / TRITS, n, trit);
+    unpack(c->k->inner, trits_in(c) + at / TRITS, n, trit);
     for (size_t i = 0, run; i < n; i += run) {
         run = tally_codec_run(at + i, n - i, block);
         values_of(trit + i, run, scale[(at + i) / block], v + at + i);
@@ -228,4 +233,5 @@ const tally_codec_ops tally_codec_ternary = {
     .distortion = distortion,
     .encode = encode,
     .decode = decode,
+    .close = tally_codec_free,
 };
