@@ -39,7 +39,7 @@
 
 #define LOWER UINT64_C(0xffffffff)
 
-enum { ROUNDS = 10, GROUPS = 2 }; /* independent products hide each other's time */
+enum { ROUNDS = 10, GROUPS = 4 }; /* independent products hide each other's time */
 
 typedef uint64_t lanes __attribute__((vector_size(8 * LANES)));
 
@@ -62,6 +62,7 @@ static inline void draw(uint64_t seed, uint64_t upper, uint64_t first, uint64_t 
         x[g][2] = all(upper);
         x[g][3] = all(upper >> 32);
     }
+#pragma GCC unroll 10
     for (int round = 0; round < ROUNDS; round++) {
         for (int g = 0; g < GROUPS; g++) {
             lanes a = PRODUCT(x[g][0], all(0xd2511f53));
