@@ -3,6 +3,7 @@
 
 #include "kernels/random/random.h"
 
+#include "kernels/random/feistel.h"
 #include "kernels/vector/elementary.h"
 
 #include <math.h>
@@ -52,37 +53,21 @@ void tally_random_normal(uint64_t seed, tally_purpose purpose, uint64_t step,
     pair[1] = radius * sine;
 }
 
-/* A mixing function of 64 bits (the finaliser of MurmurHash3, Appleby). */
-static uint64_t mix(uint64_t x)
-{
-    x = (x ^ x >> 33) * 0xff51afd7ed558ccdu;
-    x = (x ^ x >> 33) * 0xc4ceb9fe1a85ec53u;
-    return x ^ x >> 33;
-}
-
-/* Six rounds of a balanced Feistel network over 2k bits, 4^k >= n, walking the cycle
- * until the value falls below n (Black and Rogaway, Ciphers with Arbitrary Finite
- * Domains, 2002).  On average under four walks. */
 uint64_t tally_random_permute(uint64_t seed, tally_purpose purpose, uint64_t step,
                               uint64_t n, uint64_t i)
 {
-    uint64_t key = tally_random(seed, purpose, step, UINT64_MAX);
-    unsigned half = 1;
+    const tally_feistel f = tally_feistel_of(seed, purpose, step, n);
 
-    while (half < 32 && (UINT64_C(1) << 2 * half) < n)
-        half++;
-    uint64_t mask = (UINT64_C(1) << half) - 1;
     do {
-        uint64_t left = i >> half, right = i & mask;
+        uint64_t left = i >> f.half, right = i & f.mask;
 
-        for (uint64_t round = 0; round < 6; round++) {
-            uint64_t next =
-                left ^ (mix(right + key + round * 0x9e3779b97f4a7c15u) & mask);
+        for (uint64_t round = 0; round < TALLY_FEISTEL_ROUNDS; round++) {
+            uint64_t next = left ^ tally_feistel_round(f, round, right);
 
             left = right;
             right = next;
         }
-        i = left << half | right;
+        i = left << f.half | right;
     } while (i >= n);
     return i;
 }

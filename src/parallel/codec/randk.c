@@ -11,7 +11,8 @@
  *
  * Message: c numbers (tally_real, so that a sum can add them). */
 
-#include "kernels/random/random.h"
+#include "base/scalar.h"
+#include "kernels/random/feistel.h"
 #include "kernels/vector/arrays.h"
 #include "kernels/vector/ranges.h"
 #include "parallel/codec/chosen.h"
@@ -19,26 +20,66 @@
 /* The places of one piece, drawn once for all that is done with it. */
 typedef struct draw {
     tally_piece of;
+    tally_feistel network;
+    uint32_t *table; /* of each round's function; follows the places */
     size_t place[];
 } draw;
 
-static void draw_places(const void *coding, size_t first, size_t end)
+/* tally_random_permute, a round at a time for many indices: none waits for another, nor for a branch. */
+static void draw_places(const void *codec, size_t first, size_t end)
 {
-    const tally_coding *c = coding;
-    const uint64_t seed =
-        tally_random(c->k->common, TALLY_FOR_CHOICE, 0, c->piece.first);
-    size_t *place = c->to;
+    enum { RUN = 1024 };
 
-    for (size_t j = first; j < end; j++)
-        place[j] = tally_random_permute(seed, TALLY_FOR_CHOICE, c->piece.step,
-                                        c->piece.count, j);
+    draw *d = ((const tally_codec *)codec)->inner;
+    const tally_feistel f = d->network;
+    const size_t n = d->of.count;
+    uint32_t half[2][RUN], pending[RUN];
+
+    for (; first < end; first += RUN) {
+        size_t count = tally_min(end - first, RUN);
+
+        for (size_t j = 0; j < count; j++) {
+            pending[j] = (uint32_t)j;
+            half[0][j] = (uint32_t)((first + j) >> f.half);
+            half[1][j] = (uint32_t)((first + j) & f.mask);
+        }
+        for (size_t left = 0; count > 0; count = left, left = 0) {
+            for (size_t round = 0; round < TALLY_FEISTEL_ROUNDS; round += 2) {
+                const uint32_t *even = d->table + (round << f.half),
+                               *odd = even + f.mask + 1;
+
+                for (size_t j = 0; j < count; j++) {
+                    half[0][j] ^= even[half[1][j]];
+                    half[1][j] ^= odd[half[0][j]];
+                }
+            }
+            for (size_t j = 0; j < count; j++) {
+                const uint32_t high = half[0][j], low = half[1][j], own = pending[j];
+                const size_t i = (size_t)high << f.half | low;
+
+                d->place[first + own] = i;
+                half[0][left] = high;
+                half[1][left] = low;
+                pending[left] = own;
+                left += i >= n;
+            }
+        }
+    }
 }
 
 static tally_status open(tally_codec *k)
 {
+    const size_t c = tally_chosen_count(k, k->most),
+                 entries = (size_t)TALLY_FEISTEL_ROUNDS
+                           << tally_feistel_of(0, TALLY_FOR_CHOICE, 0, k->most).half;
+
     TALLY_TRY(tally_chosen_open(k));
-    return tally_codec_allocate(k, sizeof(draw) +
-                                       tally_chosen_count(k, k->most) * sizeof(size_t));
+    TALLY_TRY(tally_codec_allocate(k, sizeof(draw) + c * sizeof(size_t) +
+                                          entries * sizeof(uint32_t)));
+    draw *d = k->inner;
+
+    d->table = (void *)(d->place + c);
+    return TALLY_OK;
 }
 
 /* The first c of the step's permutation of the piece. */
@@ -51,8 +92,15 @@ static const size_t *places(const tally_codec *k, tally_piece piece, size_t c)
     if (d->of.step == piece.step && d->of.first == piece.first &&
         d->of.count == piece.count)
         return d->place;
-    tally_share_range(c, COST, draw_places, &(tally_coding){k, piece, .to = d->place});
+    const tally_feistel f =
+        tally_feistel_of(tally_random(k->common, TALLY_FOR_CHOICE, 0, piece.first),
+                         TALLY_FOR_CHOICE, piece.step, piece.count);
+
+    for (size_t i = 0; i < (size_t)TALLY_FEISTEL_ROUNDS << f.half; i++)
+        d->table[i] = (uint32_t)tally_feistel_round(f, i >> f.half, i & f.mask);
+    d->network = f;
     d->of = piece;
+    tally_share_range(c, COST, draw_places, k);
     return d->place;
 }
 

@@ -1,5 +1,8 @@
+#include "kernels/random/random.h"
 #include "parallel/codec/pass.h"
 #include "support/expect.h"
+
+#include <string.h>
 
 enum { N = 1000, KEPT = 100 };
 
@@ -61,4 +64,19 @@ Test(randk, pieces_draw_apart)
         same += back[i] != 0 && other[i] != 0;
     cr_assert(lt(sz, same, KEPT / 2));
     tally_codec_close(&k);
+}
+
+Test(randk, the_places_are_the_first_of_the_permutation)
+{
+    const uint64_t seed = tally_random(1, TALLY_FOR_CHOICE, 0, 0);
+    tally_real sent[N];
+
+    for (size_t i = 0; i < N; i++)
+        v[i] = (tally_real)i;
+    for (size_t n = 1; n <= N; n += 37) {
+        memcpy(sent, message, pass("randk:k=1", 3, v, n, message, back));
+        for (size_t j = 0; j < n; j++)
+            cr_assert(eq(u64, (uint64_t)sent[j],
+                         tally_random_permute(seed, TALLY_FOR_CHOICE, 3, n, j)));
+    }
 }
