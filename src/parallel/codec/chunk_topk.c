@@ -183,20 +183,22 @@ static int32_t bound_cut(const int32_t *restrict magnitude, size_t n, size_t c,
     return find_cut(maxima, groups, c, &above);
 }
 
-/* Lists the magnitudes that reach `min` and moves them to the front.  Returns their number. */
-static size_t keep_candidates(int32_t *magnitude, size_t n, int32_t min,
+/* Lists the magnitudes that reach `min` and moves them to the front.  Returns their number.
+ * One that equals `min` and follows c others is never kept, so most of those are left out. */
+static size_t keep_candidates(int32_t *magnitude, size_t n, size_t c, int32_t min,
                               int32_t *candidate)
 {
     size_t count = 0, i = 0;
 
     for (; i + TALLY_SIGN_VALUES <= n; i += TALLY_SIGN_VALUES) {
+        const int32_t below = min - (count < c);
         tally_lanes_mask reaches[TALLY_SIGN_VECTORS];
 
         for (size_t k = 0; k < TALLY_SIGN_VECTORS; k++) {
             int32_t x __attribute__((vector_size(sizeof(int32_t) * TALLY_LANES)));
 
             memcpy(&x, magnitude + i + k * TALLY_LANES, sizeof x);
-            reaches[k] = __builtin_convertvector(x >= min, tally_lanes_mask);
+            reaches[k] = __builtin_convertvector(x > below, tally_lanes_mask);
         }
         for (uint64_t bits = tally_sign_bits(reaches); bits; bits &= bits - 1)
             candidate[count++] = (int32_t)i + __builtin_ctzll(bits);
@@ -220,7 +222,7 @@ static void select_largest(const workspace *w, const tally_real *v, size_t n, si
     }
     const int32_t min = bound_cut(magnitude, n, c, w->candidate);
     const int32_t cut = find_cut(
-        magnitude, keep_candidates(magnitude, n, min, w->candidate), c, &above);
+        magnitude, keep_candidates(magnitude, n, c, min, w->candidate), c, &above);
 
     for (size_t i = 0, j = 0, ties = c - above; j < c; i++) {
         const bool is_kept_tie = magnitude[i] == cut && ties > 0;

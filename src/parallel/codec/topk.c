@@ -17,6 +17,7 @@
  * is at most 1 - c / n of the square. */
 
 #include "base/scalar.h"
+#include "kernels/vector/lanes.h"
 #include "kernels/vector/ranges.h"
 #include "parallel/codec/codec.h"
 #include "parallel/codec/sparse.h"
@@ -34,7 +35,7 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-enum { DIGIT = 11, BINS = 1 << DIGIT, MAGNITUDE_BITS = 31, MAX_PARTS = 64 };
+enum { DIGIT = 11, BINS = 1 << DIGIT, MAGNITUDE_BITS = 31, MAX_PARTS = 64, RUN = 64 };
 
 typedef struct part {
     uint32_t bin[BINS];
@@ -120,19 +121,51 @@ static unsigned next_digit(const selection *s)
     return s->shift < DIGIT ? s->shift : DIGIT;
 }
 
+/* A bit for each of the first RUN of `left` values: set if its magnitude is at least `min`. */
+static inline uint64_t find_at_least(const tally_real *v, size_t left, uint32_t min)
+{
+    typedef float floats __attribute__((vector_size(sizeof(float) * TALLY_LANES)));
+    typedef int32_t integers __attribute__((vector_size(sizeof(floats))));
+
+    uint64_t bits = 0;
+
+    for (size_t i = 0; i < RUN && i < left; i += TALLY_LANES) {
+        const integers x = (integers) __builtin_convertvector(
+            tally_lanes_load(v + i, left - i), floats);
+
+        bits |= tally_lanes_bits(__builtin_convertvector(
+                    (x & INT32_MAX) > (int32_t)(min - 1), tally_lanes_mask))
+                << i;
+    }
+    return left < RUN ? bits & ((UINT64_C(1) << left) - 1) : bits;
+}
+
+/* Zeros are counted apart: increments of one bin would wait for each other.  Once enough values lie
+ * above a bin, it cannot hold the cut, and its count no longer matters. */
 static void count_digits(const void *context, size_t p, size_t first, size_t end)
 {
     const selection s = *(const selection *)context;
-    const unsigned bits = next_digit(&s);
-    uint32_t *bin = s.part[p].bin;
+    const unsigned bits = next_digit(&s), shift = s.shift - bits;
+    uint32_t *bin = s.part[p].bin, lowest = 0;
+    size_t skipped = end - first, above = 0;
 
     memset(bin, 0, BINS * sizeof *bin);
-    for (size_t i = first; i < end; i++) {
-        const uint32_t digit =
-            (magnitude(s.v[i]) >> (s.shift - bits)) - (s.prefix << bits);
+    for (; first < end; first += RUN) {
+        const uint32_t min = (s.prefix << bits | lowest) << shift;
+        uint64_t rest = find_at_least(s.v + first, end - first, min ? min : 1);
 
-        if (digit >> bits == 0) bin[digit]++;
+        for (; rest; rest &= rest - 1, skipped--) {
+            const size_t i = first + (size_t)__builtin_ctzll(rest);
+            const uint32_t digit = (magnitude(s.v[i]) >> shift) - (s.prefix << bits);
+
+            if (digit >> bits) continue;
+            bin[digit]++;
+            above += digit > lowest;
+        }
+        while (above >= s.wanted)
+            above -= bin[++lowest];
     }
+    if (s.prefix == 0) bin[0] += (uint32_t)skipped;
 }
 
 /* Extends the prefix by a digit, and returns how many values have it. */
@@ -171,23 +204,17 @@ static size_t refine(selection *s)
     return count;
 }
 
-/* Most runs of values have no entry, which vector code can tell. */
 static void list_entries(const void *context, size_t p, size_t first, size_t end)
 {
-    enum { RUN = 16 };
-
     const selection s = *(const selection *)context;
-    const uint32_t least = s.prefix << s.shift;
     size_t at = s.part[p].first, equal = s.part[p].equal;
 
     for (; first < end; first += RUN) {
-        const size_t n = tally_min(end - first, RUN);
-        uint32_t passing = 0;
+        uint64_t passing = find_at_least(s.v + first, end - first,
+                                         (s.prefix + (equal == 0)) << s.shift);
 
-        for (uint32_t i = 0; i < n; i++)
-            passing |= (uint32_t)(magnitude(s.v[first + i]) >= least) << i;
         for (; passing; passing &= passing - 1) {
-            const size_t i = first + (size_t)__builtin_ctz(passing);
+            const size_t i = first + (size_t)__builtin_ctzll(passing);
             const bool has_prefix = magnitude(s.v[i]) >> s.shift == s.prefix;
 
             if (has_prefix && equal == 0) continue;

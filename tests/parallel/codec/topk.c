@@ -1,3 +1,4 @@
+#include "parallel/codec/pack.h"
 #include "parallel/codec/pass.h"
 #include "support/expect.h"
 
@@ -77,4 +78,26 @@ Test(topk, refuses_entries_that_cannot_be)
     memcpy(bytes, x, sizeof x);
     expect_fail(pass_back("topk:k=0.0133", bytes, 10, 150), FORMAT,
                 "entry 1 is not finite");
+}
+
+Test(topk, the_first_zeros_fill_a_message_of_few_values)
+{
+    enum { KEPT = 100 };
+
+    for (size_t few = 0; few <= KEPT; few += 25) {
+        tally_unpacker indices = {.from =
+                                      (unsigned char *)message + KEPT * sizeof(float)};
+
+        for (size_t i = 0; i < N; i++)
+            v[i] = i < N - few ? 0 : codec_value(1, i);
+        pass("topk:k=0.1", 0, v, N, message, back);
+        for (size_t j = 0; j < KEPT; j++)
+            cr_assert(
+                eq(u64, tally_unpack(&indices, 10), j < KEPT - few ? j : N - KEPT + j));
+        pass("chunk_topk:k=0.1,values=fp32,indices=plain", 0, v, N, message, back);
+        indices = (tally_unpacker){.from = (unsigned char *)message};
+        for (size_t j = 0; j < KEPT; j++)
+            cr_assert(eq(u64, tally_unpack(&indices, 10 + 32) % 1024,
+                         j < KEPT - few ? j : N - KEPT + j));
+    }
 }
