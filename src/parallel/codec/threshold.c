@@ -9,21 +9,21 @@
  * that of `most` n entries: when more of them pass, t is raised by factors of 1.3, as
  * DGC's released code adapts its own (Lin et al. 2017, arXiv:1712.01887); when a raise
  * leaves none at all, the first `most` from before it go.  Biased: wants error
- * feedback. NaN passes.  The level is found by bisection: each try counts all values,
- * and two passes collect.  Strom sends the threshold in place of each value.
+ * feedback. NaN passes.  A sample suggests the level, and counts of all values confirm
+ * or correct it.  Strom sends the threshold in place of each value.
  *
  * Message: the number of entries (8 bytes), the values as floats, the indices of
  * ceil(log2 n) bits each, ascending.  What is dropped is at most all of v. */
 
 #include "base/scalar.h"
 #include "kernels/machine/team.h"
+#include "kernels/vector/lanes.h"
 #include "kernels/vector/ranges.h"
 #include "parallel/codec/codec.h"
 #include "parallel/codec/sparse.h"
 
 #include <float.h>
 #include <math.h>
-#include <stdatomic.h>
 #include <stddef.h>
 #include <string.h>
 
@@ -97,147 +97,101 @@ static tally_real number_below(double t)
     return (tally_real)((double)x > t ? nextafterf(x, 0) : x);
 }
 
-/* NaN passes. */
-static inline bool passes(tally_real v, tally_real t)
-{
-    return !((v <= t) & (v >= -t));
-}
-
-/* In runs, for a counter as narrow as the values. */
-typedef struct counting {
+/* The values that pass one level. */
+typedef struct passing {
     const tally_real *v;
+    size_t n, parts;
     tally_real threshold;
-    atomic_size_t *above;
-} counting;
+    size_t *index;
+    size_t start[TALLY_TEAM_MOST +
+                 1]; /* of each part's entries in index, and the end of the last */
+} passing;
 
-static void count_range(const void *context, size_t first, size_t end)
+/* The lanes that pass, among the `left` values from v on.  NaN passes. */
+static inline tally_lanes_mask passes(const tally_real *v, size_t left, tally_real t)
 {
-    const counting o = *(const counting *)context;
-    size_t above = 0;
+    const tally_lanes x = tally_lanes_load(v, left);
 
-    for (size_t at = first; at < end; at += TALLY_CHUNK) {
-        size_t last = end - at < TALLY_CHUNK ? end : at + TALLY_CHUNK;
-        uint32_t c = 0;
+    return ~((x <= t) & (x >= -t));
+}
 
-        for (size_t i = at; i < last; i++)
-            c += passes(o.v[i], o.threshold);
-        above += c;
+/* In runs, for counters as narrow as the values. */
+static void count_part(const void *context, size_t part, size_t first, size_t end)
+{
+    passing *p = *(passing *const *)context;
+    size_t count = 0;
+
+    for (; first < end; first += TALLY_LONG_RUN) {
+        tally_lanes_mask sum = {0};
+
+        for (size_t i = first; i < tally_min(first + TALLY_LONG_RUN, end);
+             i += TALLY_LANES)
+            sum -= passes(p->v + i, end - i, p->threshold);
+        for (size_t k = 0; k < TALLY_LANES; k++)
+            count += (size_t)sum[k];
     }
-    *o.above += above;
+    p->start[part + 1] = count;
 }
 
-static size_t count_above(const tally_real *v, size_t n, tally_real t)
+static size_t count_passing(passing *p, double level)
 {
-    atomic_size_t above = 0;
-
-    tally_share_range(n, 1, count_range, &(counting){v, t, &above});
-    return above;
+    p->threshold = number_below(level);
+    tally_share_parts(p->n, p->parts, count_part, &p);
+    for (size_t part = 0; part < p->parts; part++)
+        p->start[part + 1] += p->start[part];
+    return p->start[p->parts];
 }
 
-enum { LANES = 64 };
-
-/* The greatest |v_i| that is a number, in lanes of their own. */
-static tally_real greatest_of(const tally_real *v, size_t n)
+/* The first level that at most `most` values pass, or else the last; *p <- its counts.  The
+ * search moves away from level j in steps that double, and then bisects. */
+static size_t find_level(const room *r, passing *p, size_t most, size_t j)
 {
-    tally_real most[LANES] = {0};
+    size_t low = 0,
+           high = r->levels; /* too many pass below low, and not from high on */
+    passing trial = *p;
 
-    for (size_t at = 0; at < n; at += LANES) {
-        size_t left = n - at < LANES ? n - at : LANES;
-
-        for (size_t i = 0; i < left; i++) {
-            tally_real x = v[at + i] < 0 ? -v[at + i] : v[at + i];
-
-            most[i] = x > most[i] ? x : most[i];
+    for (size_t step = 1; low < high; step *= 2) {
+        if (count_passing(&trial, r->level[j]) <= most || j == r->levels - 1) {
+            *p = trial;
+            high = j;
+            j -= tally_min(step, (high - low + 1) / 2);
+        } else {
+            low = j + 1;
+            j += tally_min(step, (high - low) / 2 + 1);
         }
-    }
-    for (size_t i = 1; i < LANES; i++)
-        most[0] = most[i] > most[0] ? most[i] : most[0];
-    return most[0];
-}
-
-typedef struct searching {
-    const tally_real *v;
-    tally_real *greatest; /* of each part */
-} searching;
-
-static void search_part(const void *context, size_t part, size_t first, size_t end)
-{
-    const searching *s = context;
-
-    s->greatest[part] = greatest_of(s->v + first, end - first);
-}
-
-static tally_real find_greatest(const tally_real *v, size_t n)
-{
-    const size_t parts = tally_range_parts(n, 1);
-    tally_real greatest[TALLY_TEAM_MOST];
-
-    tally_share_parts(n, parts, search_part, &(searching){v, greatest});
-    return greatest_of(greatest, parts);
-}
-
-/* The first level that at most `most` values pass: no more pass a level than the one
- * before, and from the greatest on no number does.  When NaNs alone are too many, any
- * level that no number passes will do. */
-static size_t find_level(const room *r, const tally_real *v, size_t n, size_t most)
-{
-    size_t low = 0, high = r->levels - 1; /* low: too many pass */
-
-    if (count_above(v, n, number_below(r->level[0])) <= most) return 0;
-    const double greatest = (double)find_greatest(v, n);
-    for (size_t j = 0; j < high; j++)
-        if (r->level[j] >= greatest) high = j;
-    while (high - low > 1) {
-        size_t middle = low + (high - low) / 2;
-
-        if (count_above(v, n, number_below(r->level[middle])) > most)
-            low = middle;
-        else
-            high = middle;
     }
     return high;
 }
 
-typedef struct collecting {
-    const tally_real *v;
-    tally_real threshold;
-    size_t *index;
-    size_t *start; /* of each part's entries in index, and the end of the last */
-} collecting;
-
-static void count_part(const void *context, size_t part, size_t first, size_t end)
+static size_t guess_level(const room *r, const tally_real *v, size_t n, size_t most)
 {
-    const collecting *o = context;
-    atomic_size_t above = 0;
+    enum { SAMPLE = 1024, MIN_STRIDE = 17 };
 
-    count_range(&(counting){o->v, o->threshold, &above}, first, end);
-    o->start[part + 1] = above;
+    const size_t stride = tally_max(n / SAMPLE, MIN_STRIDE) | 1;
+    tally_real sample[SAMPLE];
+    passing p = {sample, tally_min(tally_divide_up(n, stride), SAMPLE), 1};
+
+    for (size_t i = 0; i < p.n; i++)
+        sample[i] = v[i * stride];
+    return find_level(r, &p, most / stride, 0);
 }
 
 static void collect_part(const void *context, size_t part, size_t first, size_t end)
 {
-    const collecting o = *(const collecting *)context;
-    const size_t stop = o.start[part + 1];
+    enum { RUN = 64 };
 
-    for (size_t i = first, c = o.start[part]; i < end && c < stop; i++) {
-        o.index[c] = i;
-        c += passes(o.v[i], o.threshold);
+    const passing *p = context;
+    const size_t stop = p->start[part + 1];
+
+    for (size_t c = p->start[part]; first < end && c < stop; first += RUN) {
+        uint64_t bits = 0;
+
+        for (size_t i = first; i < tally_min(first + RUN, end); i += TALLY_LANES)
+            bits |= tally_lanes_bits(passes(p->v + i, end - i, p->threshold))
+                    << (i - first);
+        for (; bits && c < stop; bits &= bits - 1)
+            p->index[c++] = first + (size_t)__builtin_ctzll(bits);
     }
-}
-
-/* index <- where the first `most` of the values that pass stand; how many. */
-static size_t collect(const tally_real *v, size_t n, tally_real t, size_t *index,
-                      size_t most)
-{
-    const size_t parts = tally_range_parts(n, 1);
-    size_t start[TALLY_TEAM_MOST + 1] = {0};
-    const collecting o = {v, t, index, start};
-
-    tally_share_parts(n, parts, count_part, &o);
-    for (size_t part = 0; part < parts; part++)
-        start[part + 1] = tally_min(start[part] + start[part + 1], most);
-    tally_share_parts(n, parts, collect_part, &o);
-    return start[parts];
 }
 
 /* Infinities and NaN pass any level: then the first `most` go. */
@@ -245,11 +199,16 @@ static tally_status encode(tally_codec *k, tally_piece piece, const tally_real *
                            void *bytes, size_t *size)
 {
     const room *r = k->inner;
-    size_t n = piece.count, most = most_of(k, n), j = find_level(r, v, n, most);
-    uint64_t c = collect(v, n, number_below(r->level[j]), r->index, most);
+    const size_t n = piece.count, most = most_of(k, n);
+    passing p = {v, n, tally_range_parts(n, 1), .index = r->index};
+    const size_t j = find_level(r, &p, most, guess_level(r, v, n, most));
 
-    if (c == 0 && j > 0)
-        c = collect(v, n, number_below(r->level[j - 1]), r->index, most);
+    if (p.start[p.parts] == 0 && j > 0) count_passing(&p, r->level[j - 1]);
+    for (size_t part = 1; part <= p.parts; part++)
+        p.start[part] = tally_min(p.start[part], most);
+    tally_share_parts(n, p.parts, collect_part, &p);
+    const uint64_t c = p.start[p.parts];
+
     memcpy(bytes, &c, sizeof c);
     tally_sparse_write(v, r->index, c, n, (uint64_t *)bytes + 1);
     *size = sizeof c + tally_sparse_bytes(c, n);

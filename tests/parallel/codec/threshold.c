@@ -82,3 +82,30 @@ Test(threshold, refuses_a_length_that_is_not_its_own)
     bytes[0] = 1;
     expect_ok(pass_back("threshold", bytes, 13, 100));
 }
+
+static size_t count_above(double level)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < N; i++)
+        count += fabs((double)v[i]) > level;
+    return count;
+}
+
+/* Values at a regular distance are far larger or smaller than the rest, and mislead a sample. */
+Test(threshold, stops_at_the_first_level_that_fits)
+{
+    for (size_t period = 2; period < 40; period++)
+        for (int exponent = -12; exponent <= 12; exponent += 24) {
+            double level = 1e-6;
+
+            for (size_t i = 0; i < N; i++)
+                v[i] = (tally_real)ldexp((double)codec_value(1, i),
+                                         i % period ? 0 : exponent);
+            while (count_above(level) > N / 10)
+                level *= 1.3;
+            pass("threshold:threshold=1e-6,most=0.1", 0, v, N, message, back);
+            for (size_t i = 0; i < N; i++)
+                cr_assert(eq(int, back[i] != 0, fabs((double)v[i]) > level));
+        }
+}
