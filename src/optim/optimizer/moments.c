@@ -64,7 +64,7 @@ static const tally_option options[] = {
 /* scale: what the correction of u does to its power. */
 typedef struct weights {
     tally_real keep1, gain1, keep2, gain2, step, scale, power, epsilon;
-    bool greatest, root;
+    bool greatest;
 } weights;
 
 static weights weights_of(const moments *o, const tally_step *t)
@@ -83,18 +83,17 @@ static weights weights_of(const moments *o, const tally_step *t)
         .power = (tally_real)o->power,
         .epsilon = (tally_real)o->epsilon,
         .greatest = o->greatest,
-        .root = o->power > 0.5 - 1e-9 && o->power < 0.5 + 1e-9,
     };
 }
 
-/* The conditions do not depend on i: the compiler makes a loop for each case. */
-static void move(const tally_stretch *p, weights a, const tally_real *restrict g,
-                 tally_real *const *mvu, tally_real *restrict w)
+/* is_root is a constant, because GCC vectorizes no loop that may call pow. */
+static inline void move(tally_stretch p, weights a, bool is_root,
+                        const tally_real *restrict g, tally_real *restrict m,
+                        tally_real *restrict v, tally_real *restrict u,
+                        tally_real *restrict w)
 {
-    tally_real *restrict m = mvu[0], *restrict v = mvu[1], *restrict u = mvu[2];
-
-    for (size_t i = p->first; i < p->end; i++) {
-        tally_real slope = g[i] + p->l2 * w[i];
+    for (size_t i = p.first; i < p.end; i++) {
+        tally_real slope = g[i] + p.l2 * w[i];
 
         m[i] = a.keep1 * m[i] + a.gain1 * slope;
         v[i] = a.keep2 * v[i] + a.gain2 * slope * slope;
@@ -103,8 +102,8 @@ static void move(const tally_stretch *p, weights a, const tally_real *restrict g
             u[i] = u[i] > square ? u[i] : square;
             square = u[i];
         }
-        tally_real size = a.root ? sqrt(square) : tally_math_pow_real(square, a.power);
-        w[i] -= p->shrink * w[i] + a.step * m[i] / (size * a.scale + a.epsilon);
+        tally_real size = is_root ? sqrt(square) : tally_math_pow_real(square, a.power);
+        w[i] -= p.shrink * w[i] + a.step * m[i] / (size * a.scale + a.epsilon);
     }
 }
 
@@ -113,12 +112,15 @@ static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
 {
     const moments *o = r->options;
     tally_stretches all = tally_stretches_of(r->layout, s, o->l2, t->rate * o->decay);
-    tally_real *const mvu[] = {r->state.at[0], r->state.at[1], r->state.at[2]};
+    tally_real *m = r->state.at[0], *v = r->state.at[1], *u = r->state.at[2];
     weights a = weights_of(o, t);
     tally_stretch p;
 
     while (tally_stretches_next(&all, &p))
-        move(&p, a, agreed.values, mvu, w);
+        if (o->power > 0.5 - 1e-9 && o->power < 0.5 + 1e-9)
+            move(p, a, true, agreed.values, m, v, u, w);
+        else
+            move(p, a, false, agreed.values, m, v, u, w);
     return TALLY_OK;
 }
 

@@ -23,8 +23,8 @@
 #include "optim/optimizer/decay.h"
 #include "optim/optimizer/rule.h"
 
-#include <math.h>
 #include <stddef.h>
+#include <tgmath.h>
 
 typedef struct onebit_adam {
     double beta1, beta2, epsilon, floor, decay;
@@ -114,7 +114,7 @@ static void move(const tally_rule *r, const tally_step *t, tally_span s, tally_r
 
     while (tally_stretches_next(&all, &p))
         for (size_t i = p.first; i < p.end; i++) {
-            tally_real root = (tally_real)sqrt((double)v[i]);
+            tally_real root = sqrt(v[i]);
 
             if (root < least) root = least;
             w[i] -= p.shrink * w[i];
