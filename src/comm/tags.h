@@ -73,6 +73,11 @@ _Static_assert(CONTROL_TAGS_END <= 2 * TALLY_OWN_GATHER &&
                    STATE_TAGS_END <= TALLY_TAG(TALLY_USER, 0),
                "a channel has no tag left");
 
+static inline bool channel_is_of_program(tally_channel channel)
+{
+    return channel == TALLY_USER;
+}
+
 /* The channel in whose traffic a tag counts. */
 static inline tally_channel tag_channel(int tag)
 {

@@ -165,6 +165,8 @@ static tally_status check_spike(tally_comm *c, void *m)
     TALLY_TRY(open_loop(&l, c, m));
     for (int step = 0; step < 5; step++)
         TALLY_TRY(pass(&l, m, step, step < 4 ? 1 : 1e6));
+    cr_expect(tally_sync_magnitudes(l.s)[0] > (tally_real)0.5 &&
+              tally_sync_magnitudes(l.s)[0] < 2);
     cr_expect(eq(int, norm(&l) > 1e6, strcmp(((method *)m)->value, "vote") != 0));
     tally_sync_close(l.s);
     return TALLY_OK;

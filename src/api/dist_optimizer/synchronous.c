@@ -103,9 +103,11 @@ bool tally_dist_optimizer_is_local(const tally_dist_optimizer *o)
 {
     const tally_run *run = &o->run;
 
-    return run->mix.ops == &tally_mix_outer && !run->mix.group &&
+    return run->mix.ops &&
+           tally_provides(&run->mix.ops->about, NULL, "mix_ends_round") &&
+           !run->mix.group &&
            tally_provides(&run->rule.ops->about, NULL, "plain_sgd") &&
-           !tally_mix_outer.meets(&run->mix, run->step + 1) &&
+           !run->mix.ops->meets(&run->mix, run->step + 1) &&
            !tally_trainer_shows(run, run->step + 1);
 }
 

@@ -11,7 +11,7 @@
 
 static inline bool length_is_checked(const tally_task *t)
 {
-    return t->tag / TALLY_TAG(1, 0) == TALLY_USER;
+    return channel_is_of_program((tally_channel)(t->tag / TALLY_TAG(1, 0)));
 }
 
 /* r: a finished request of t, which should have had so many bytes; 0: there was none. */

@@ -382,7 +382,7 @@ tally_status tally_all_reduce(tally_comm *c, void *v, size_t n, tally_kind kind,
 tally_status tally_sum_open(tally_sum *s, tally_comm *c, tally_channel channel,
                             int number, tally_sum_algorithm algorithm, size_t most)
 {
-    if (channel == TALLY_USER) {
+    if (channel_is_of_program(channel)) {
         char text[TALLY_PG_SIGNATURE_TEXT];
 
         *s = (tally_sum){0};

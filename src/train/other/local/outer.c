@@ -307,7 +307,7 @@ tally_status mix_cost_outer(const void *chosen, const cost_job *job, step_cost *
 
 static const char declaration[] =
     "reads groups\n"
-    "provides averaged_rounds\n"
+    "provides averaged_rounds mix_ends_round\n"
     "if last=average " MIX_NEEDS_PLAIN_MEAN "if delay=1 uses pull";
 
 const tally_mix_ops tally_mix_outer = {
