@@ -5,6 +5,7 @@
  * A NaN is made quiet first, or rounding would carry it into infinity. */
 
 #include "base/scalar.h"
+#include "kernels/bits/half.h"
 #include "kernels/gemm/bf16.h"
 #include "kernels/vector/transpose.h"
 
@@ -14,10 +15,7 @@ enum { COLUMNS = TALLY_BF16_PANEL_COLUMNS, INNER = TALLY_BF16_PANEL_INNER };
 
 static uint32_t round_bits(tally_real x)
 {
-    float narrow = (float)x;
-    uint32_t u;
-
-    memcpy(&u, &narrow, sizeof u);
+    uint32_t u = tally_float_bits((float)x);
     uint32_t even = u + 0x7fff + (u >> 16 & 1);
 
     return (u & 0x7fffffff) > 0x7f800000 ? u | 0x400000 : even;
@@ -31,13 +29,8 @@ static void to_bf16(const tally_real *x, size_t n, uint16_t *to)
 
 static void round_each(const tally_real *x, size_t n, tally_real *to)
 {
-    for (size_t i = 0; i < n; i++) {
-        uint32_t u = round_bits(x[i]) & 0xffff0000;
-        float y;
-
-        memcpy(&y, &u, sizeof y);
-        to[i] = (tally_real)y;
-    }
+    for (size_t i = 0; i < n; i++)
+        to[i] = (tally_real)tally_bits_float(round_bits(x[i]) & 0xffff0000);
 }
 
 /* b is inner × columns: neighboring rows are interleaved. */
