@@ -7,8 +7,10 @@ include(CheckCCompilerFlag)
 set(packed src/kernels/gemm/packed)
 set(packed_sources ${packed}/pack.c ${packed}/dots.c ${packed}/float_tile.c ${packed}/int16_tile.c)
 list(REMOVE_ITEM sources ${packed}/strassen.c) # for AVX2 only
+set(octet_sources ${packed_sources})
+tally_family(octet_sources src/kernels/quantized)
 # Their functions of wide vectors are all inlined, so how those are passed does not matter.
-set_property(SOURCE ${packed_sources} PROPERTY COMPILE_OPTIONS -Wno-psabi)
+set_property(SOURCE ${octet_sources} PROPERTY COMPILE_OPTIONS -Wno-psabi)
 set(isa_sources ${packed_sources} src/kernels/conv/direct.c src/kernels/conv/direct_bf16.c src/kernels/conv/winograd.c
   src/kernels/conv/winograd_wide.c src/kernels/gemm/row_sums.c src/kernels/sparse/csr_product.c
   src/kernels/bits/bits_kernels.c src/kernels/gemm/bf16_loops.c src/kernels/gemm/streaming.c src/kernels/vector/finite.c
@@ -72,7 +74,7 @@ if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|AMD64|amd64)$" AND CMAKE_SIZEOF_VOID
     src/graph/op/attend.c src/graph/op/attend_back.c PROPERTY COMPILE_OPTIONS
     $<$<STREQUAL:$<TARGET_PROPERTY:NAME>,tally_avx2>:-mfma>)
   # Every CPU with AVX2 and FMA also converts halves.
-  set_property(SOURCE ${packed_sources} APPEND PROPERTY COMPILE_OPTIONS
+  set_property(SOURCE ${octet_sources} APPEND PROPERTY COMPILE_OPTIONS
     "$<$<NOT:$<STREQUAL:$<TARGET_PROPERTY:NAME>,tally_objects>>:-mfma;-mf16c>")
   # VNNI multiplies and adds pairs of 16-bit integers in one instruction.
   check_c_compiler_flag(-mavxvnni TALLY_HAS_VNNI)

@@ -29,19 +29,25 @@ static void quantize(const float *restrict x, size_t blocks, void *restrict to)
     }
 }
 
-static void dequantize(const void *restrict from, size_t blocks, float *restrict x)
+INLINE void read_levels(const block *restrict b, float *restrict to)
 {
-    for (const block *b = from; blocks-- > 0; b++, x += BLOCK) {
-        const float step = tally_fp16_to_float(b->scale) * (1.0f / 127);
-
-        for (size_t i = 0; i < BLOCK; i++)
-            x[i] = step * (float)b->q[i];
-    }
+#ifdef __AVX2__
+    for (size_t i = 0; i < BLOCK; i += OCTET)
+        store_octet(_mm256_cvtepi32_ps(_mm256_cvtepi8_epi32(_mm_loadu_si64(b->q + i))),
+                    to + i);
+#else
+    for (size_t i = 0; i < BLOCK; i++)
+        to[i] = b->q[i];
+#endif
 }
+
+#define LEVEL_OF_SCALE 127
+#include "kernels/quantized/values.h"
 
 const tally_quantized_ops tally_quantized_q8 = {
     .about = {.name = "q8", .brief = "8-bit integers in blocks of 32"},
     .block_bytes = sizeof(block),
     .quantize = quantize,
     .dequantize = dequantize,
+    .dot = dot,
 };

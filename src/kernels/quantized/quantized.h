@@ -6,6 +6,8 @@
 #ifndef TALLY_KERNELS_QUANTIZED_QUANTIZED_H
 #define TALLY_KERNELS_QUANTIZED_QUANTIZED_H
 
+#include "tally/layout.h"
+
 #include "kernels/machine/isa.h"
 
 enum { TALLY_QUANTIZED_BLOCK = 32 }; /* values */
@@ -17,6 +19,8 @@ typedef struct tally_quantized_ops {
      * beyond the range of float16, becomes one of values that are not finite. */
     void (*quantize)(const float *x, size_t blocks, void *to);
     void (*dequantize)(const void *from, size_t blocks, float *x);
+    /* The dot product of a with the values of so many blocks. */
+    float (*dot)(const tally_real *a, const void *from, size_t blocks);
 } tally_quantized_ops;
 
 #define QUANTIZED(name) extern const tally_quantized_ops tally_quantized_##name;

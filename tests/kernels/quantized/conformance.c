@@ -1,6 +1,7 @@
 /* Every quantized type is as precise as its bits allow, has the same bytes on every instruction
  * set, and multiplies as its values do. */
 
+#include "kernels/bits/half.h"
 #include "kernels/gemm/gemm.h"
 #include "kernels/quantized/quantized.h"
 #include "support/arrays.h"
@@ -119,6 +120,7 @@ Test(quantized, a_quantized_matrix_multiplies_as_its_values_do)
 {
     static const tally_product products[] = {
         {1,  530, 555},
+        {1,  530, 576},
         {4,  37,  9  },
         {13, 70,  790},
         {50, 601, 40 }
@@ -130,4 +132,75 @@ Test(quantized, a_quantized_matrix_multiplies_as_its_values_do)
         for (size_t i = 0; i < 2 * sizeof products / sizeof *products; i++)
             check_product(type, i % 2 ? TALLY_NN : TALLY_NT, products[i / 2]);
     }
+}
+
+/* The value i of a block, by the formula of its type. */
+static float value_of(const char *name, const uint8_t *block, size_t i)
+{
+    uint16_t half;
+
+    memcpy(&half, block, sizeof half);
+    const float scale = tally_fp16_to_float(half);
+
+    if (strcmp(name, "q8") == 0)
+        return scale * (1.0f / 127) * (float)(int8_t)block[2 + i];
+    const size_t byte = i / 16 * 8 + i % 4 * 2 + i / 8 % 2;
+    const int q = (block[2 + byte] >> (i & 4) & 15) - 8;
+
+    return scale / 128 * (float)(q * (8 + abs(q)));
+}
+
+Test(quantized, every_scale_gives_the_values_of_the_formula_on_every_cpu)
+{
+    EACH_TYPE(type)
+    {
+        for (tally_isa isa = TALLY_PORTABLE; isa <= tally_isa_best(); isa++) {
+            tally_isa_use(isa);
+            const tally_quantized_ops *ops = tally_stored_quantized(type);
+            uint16_t block[1 + BLOCK / 2];
+            float x[BLOCK];
+
+            for (size_t scale = 0; scale <= UINT16_MAX; scale++) {
+                block[0] = (uint16_t)scale;
+                for (size_t i = 1; i <= BLOCK / 2; i++)
+                    block[i] = (uint16_t)((scale + 7919 * i) * 40503);
+                ops->dequantize(block, 1, x);
+                for (size_t i = 0; i < BLOCK; i++) {
+                    const float y =
+                        value_of(ops->about.name, (const uint8_t *)block, i);
+
+                    if (isnan(y) ? !isnan(x[i])
+                                 : tally_float_bits(x[i]) != tally_float_bits(y))
+                        cr_fatal("%s, %s: scale %zu, value %zu", ops->about.name,
+                                 tally_isa_name(isa), scale, i);
+                }
+            }
+        }
+    }
+}
+
+Test(quantized, a_dot_product_is_that_of_the_values_on_every_cpu)
+{
+    enum { N = 19 * BLOCK };
+
+    float *x = random_floats(N);
+    tally_real *a = random_reals(1, N), y[N];
+
+    EACH_TYPE(type)
+    {
+        char *bytes = quantize(type, x, N);
+        double wanted = 0;
+
+        tally_stored_read((tally_stored){bytes, type}, 0, N, y);
+        for (size_t i = 0; i < N; i++)
+            wanted += (double)a[i] * (double)y[i];
+        for (tally_isa isa = TALLY_PORTABLE; isa <= tally_isa_best(); isa++) {
+            tally_isa_use(isa);
+            const float dot = tally_stored_quantized(type)->dot(a, bytes, N / BLOCK);
+
+            cr_expect(fabs((double)dot - wanted) < 1e-6, "%s", tally_isa_name(isa));
+        }
+        free(bytes);
+    }
+    free(x), free(a);
 }

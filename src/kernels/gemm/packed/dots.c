@@ -1,7 +1,8 @@
 /* dots.c — a b^T and a b for few rows of a, reading b in place.
  *
  * Decoding reads every weight once per token, so it is bound by memory bandwidth and
- * packing would only add to it.  A quantized b is converted in tiles that fit the L1 cache. */
+ * packing would only add to it.  A quantized b is converted in tiles that fit the L1 cache, or
+ * for one row of a in registers. */
 
 #include "kernels/gemm/packed/octet.h"
 #include "kernels/gemm/packed/panels.h"
@@ -10,24 +11,6 @@
 enum { ROWS = 3, COLUMNS = 4 }; /* of a b^T at a time */
 
 enum { DEPTH = 8 }; /* rows of b at a time in a b */
-
-INLINE octet add_product(octet sum, octet a, octet b)
-{
-#ifdef __FMA__
-    return _mm256_fmadd_ps(a, b, sum);
-#elif defined(__aarch64__)
-    union {
-        octet all;
-        float32x4_t half[2];
-    } s = {sum}, x = {a}, y = {b};
-
-    s.half[0] = vfmaq_f32(s.half[0], x.half[0], y.half[0]);
-    s.half[1] = vfmaq_f32(s.half[1], x.half[1], y.half[1]);
-    return s.all;
-#else
-    return sum + a * b;
-#endif
-}
 
 /* Rows [i, i + rows) and columns [j, j + COLUMNS) of c; the last row of b is repeated
  * to fill them. */
@@ -142,7 +125,9 @@ static void multiply_quantized(const tally_gemm *g, tally_stored b)
 {
     enum { TILE = 512, BLOCK = TALLY_QUANTIZED_BLOCK };
 
-    const tally_quantized_ops *type = tally_stored_quantized(b.type);
+    /* Compiled like this file, so it fuses products and sums as this file does. */
+    const tally_quantized_ops *type =
+        (const void *)tally_quantized_members[b.type - TALLY_STORED_QUANTIZED];
     const bool nt = g->turn == TALLY_NT;
     const size_t rows = nt ? g->p.columns : g->p.inner,
                  width = nt ? g->p.inner : g->p.columns;
@@ -150,6 +135,13 @@ static void multiply_quantized(const tally_gemm *g, tally_stored b)
     float tile[DEPTH][TILE];
     tally_gemm part = *g;
 
+    if (nt && g->p.rows == 1 && width % BLOCK == 0) {
+        for (size_t i = 0; i < rows; i++)
+            g->c[i] = (g->add ? g->c[i] : 0) +
+                      (tally_real)type->dot(g->a, (const char *)b.at + i * stride,
+                                            width / BLOCK);
+        return;
+    }
     part.row_b = TILE;
     for (size_t i = 0; i < rows; i += DEPTH)
         for (size_t j = 0; j < width; j += TILE) {

@@ -68,6 +68,24 @@ INLINE void store_octet(octet v, float *to)
     *(unaligned *)to = v;
 }
 
+INLINE octet add_product(octet sum, octet a, octet b)
+{
+#ifdef __FMA__
+    return _mm256_fmadd_ps(a, b, sum);
+#elif defined(__aarch64__)
+    union {
+        octet all;
+        float32x4_t half[2];
+    } s = {sum}, x = {a}, y = {b};
+
+    s.half[0] = vfmaq_f32(s.half[0], x.half[0], y.half[0]);
+    s.half[1] = vfmaq_f32(s.half[1], x.half[1], y.half[1]);
+    return s.all;
+#else
+    return sum + a * b;
+#endif
+}
+
 INLINE float sum_octet(octet v)
 {
     return ((v[0] + v[4]) + (v[2] + v[6])) + ((v[1] + v[5]) + (v[3] + v[7]));
