@@ -3,6 +3,7 @@
 #ifndef TALLY_GRAPH_OP_FROZEN_H
 #define TALLY_GRAPH_OP_FROZEN_H
 
+#include "base/scalar.h"
 #include "graph/graph.h"
 #include "graph/op/op.h"
 #include "kernels/gemm/bf16.h"
@@ -50,6 +51,8 @@ static inline tally_stored tally_frozen_values(const tally_frozen *f)
 static inline void tally_frozen_read(const tally_frozen *f, size_t first, size_t n,
                                      tally_real *to)
 {
+    enum { RUN = 32 }; /* rows of a transposed matrix that are read at a time */
+
     const size_t rows = f->shape.size[0], columns = f->shape.size[1];
 
     if (f->type >= TALLY_STORED_QUANTIZED) {
@@ -63,9 +66,17 @@ static inline void tally_frozen_read(const tally_frozen *f, size_t first, size_t
         return;
     }
     if (!f->transposed) tally_stored_read(tally_frozen_values(f), first, n, to);
-    for (size_t i = first; f->transposed && i < first + n; i++)
-        tally_stored_read(tally_frozen_values(f), i % columns * rows + i / columns, 1,
-                          to++);
+    for (size_t top = 0; f->transposed && top < n; top += RUN * columns)
+        for (size_t j = 0; j < columns && top + j < n; j++) {
+            const size_t k = top + j, i = first + k;
+            const size_t count = tally_min(RUN, tally_divide_up(n - k, columns));
+            tally_real run[RUN];
+
+            tally_stored_read(tally_frozen_values(f), i % columns * rows + i / columns,
+                              count, run);
+            for (size_t r = 0; r < count; r++)
+                to[k + r * columns] = run[r];
+        }
 }
 
 /* y <- a W^T (o->form is NT) or a W (NN), plus y if o->adds.  a has `rows` rows.  In a bf16

@@ -5,6 +5,7 @@
 
 #include "base/allocation.h"
 #include "base/text.h"
+#include "graph/op/frozen.h"
 #include "model/layer/init.h"
 #include "model/pretrained/pretrained.h"
 
@@ -249,23 +250,11 @@ const tally_pretrained_tensor *tally_pretrained_find(const tally_pretrained *p,
 
 void tally_pretrained_read(const tally_pretrained_tensor *t, tally_real *to)
 {
-    enum { BLOCK = 64 };
-
     const size_t out = t->shape[0], in = tally_pretrained_values(t) / out;
-    tally_real block[BLOCK];
+    const tally_frozen f = {t->values.at, t->values.type, t->transposed,
+                            .shape.size[0] = out, .shape.size[1] = in};
 
-    if (!t->transposed) {
-        tally_stored_read(t->values, 0, out * in, to);
-        return;
-    }
-    for (size_t first = 0; first < out; first += BLOCK)
-        for (size_t k = 0; k < in; k++) {
-            const size_t n = out - first < BLOCK ? out - first : BLOCK;
-
-            tally_stored_read(t->values, k * out + first, n, block);
-            for (size_t i = 0; i < n; i++)
-                to[(first + i) * in + k] = block[i];
-        }
+    tally_frozen_read(&f, 0, out * in, to);
 }
 
 void tally_pretrained_load(const tally_pretrained *p, const tally_layout *layout,
