@@ -94,6 +94,7 @@ void language_model_close(language_model *lm)
 typedef struct block {
     size_t tensor; /* of the layout, or of that of the buffers */
     bool is_buffer;
+    size_t start; /* of the tensor in its flat vector */
     size_t first, rows, columns;
     tally_real *values, *update;
     unsigned char *bytes;
@@ -114,18 +115,11 @@ static void read_block(const language_model *lm, const block *b)
 {
     const size_t first = b->first * b->columns, count = b->rows * b->columns;
 
-    if (b->is_buffer) {
-        memcpy(b->values,
-               lm->m->weights.buffers + lm->net->kept->tensors[b->tensor].span.first +
-                   first,
-               count * sizeof *b->values);
-        return;
-    }
-    if (!net_is_frozen(lm->net, b->tensor)) {
-        memcpy(b->values,
-               lm->m->weights.w + lm->net->layout->tensors[b->tensor].span.first +
-                   first,
-               count * sizeof *b->values);
+    if (b->is_buffer || !net_is_frozen(lm->net, b->tensor)) {
+        const tally_real *all =
+            b->is_buffer ? lm->m->weights.buffers : lm->m->weights.w;
+
+        memcpy(b->values, all + b->start + first, count * sizeof *b->values);
         return;
     }
     const tally_tuned_tensor *t = &lm->net->tuning->tensors[b->tensor];
@@ -135,18 +129,23 @@ static void read_block(const language_model *lm, const block *b)
     if (t->is_adapted) add_adapter(lm, b);
 }
 
-/* Whether the stored value is finite. */
-static bool store(float x, tally_stored_type type, size_t i, unsigned char *to)
+/* Stores n values, and returns whether all stay finite. */
+static bool store(const tally_real *x, size_t n, tally_stored_type type, void *to)
 {
-    if (type == TALLY_STORED_F32) {
-        memcpy(to + i * sizeof x, &x, sizeof x);
-        return isfinite(x);
-    }
-    const bool is_bf16 = type == TALLY_STORED_BF16;
-    const uint16_t half = is_bf16 ? tally_bf16_from_float(x) : tally_fp16_from_float(x);
+    const float overflow = type == TALLY_STORED_F16    ? 65520
+                           : type == TALLY_STORED_BF16 ? 0x1.ffp127f
+                                                       : INFINITY;
+    unsigned finite = 1;
 
-    memcpy(to + i * sizeof half, &half, sizeof half);
-    return isfinite(is_bf16 ? tally_bf16_to_float(half) : tally_fp16_to_float(half));
+    for (size_t i = 0; i < n; i++)
+        finite &= fabsf((float)x[i]) < overflow;
+    for (size_t i = 0; type == TALLY_STORED_F32 && i < n; i++)
+        ((float *)to)[i] = (float)x[i];
+    for (size_t i = 0; type == TALLY_STORED_F16 && i < n; i++)
+        ((uint16_t *)to)[i] = tally_fp16_from_float((float)x[i]);
+    for (size_t i = 0; type == TALLY_STORED_BF16 && i < n; i++)
+        ((uint16_t *)to)[i] = tally_bf16_from_float((float)x[i]);
+    return finite;
 }
 
 static size_t group_of(tensor_form form)
@@ -173,16 +172,16 @@ static void adjust_block(const block *b, tensor_form form)
 
 static bool store_block(const block *b, tensor_form form)
 {
+    const tally_frozen turned = {b->values, TALLY_STORED_REAL, .transposed = 1,
+                                 .shape.size[0] = b->columns, .shape.size[1] = b->rows};
+    const tally_real *x = form.transposed ? b->update : b->values;
+    const size_t size = b->columns * tally_stored_size(form.type);
     bool finite = true;
 
-    for (size_t row = 0; row < b->rows; row++) {
-        const size_t to = written_row(form, row);
-
-        for (size_t k = 0; k < b->columns; k++)
-            finite &= store((float)b->values[row * b->columns + k], form.type,
-                            form.transposed ? k * b->rows + to : to * b->columns + k,
-                            b->bytes);
-    }
+    if (form.transposed) tally_frozen_read(&turned, 0, b->rows * b->columns, b->update);
+    for (size_t row = 0; row < b->rows; row++, x += b->columns)
+        finite &=
+            store(x, b->columns, form.type, b->bytes + written_row(form, row) * size);
     return finite;
 }
 
@@ -220,9 +219,10 @@ tally_status language_model_write(const language_model *lm,
         b.tensor++;
     if (b.tensor == layout->count)
         return TALLY_FAIL(UNSUPPORTED, "the model has no tensor %s", t->name);
+    b.start = layout->tensors[b.tensor].span.first;
     b.rows = (BLOCK_VALUES / b.columns / group + 1) * group;
     if (form.transposed || b.rows > t->shape[0]) b.rows = t->shape[0];
-    b.values = calloc(3 * b.rows * b.columns, sizeof *b.values);
+    b.values = malloc(3 * b.rows * b.columns * sizeof *b.values);
     if (!b.values)
         return TALLY_FAIL(MEMORY, "no memory to export tensor %s", t->published);
     b.update = b.values + b.rows * b.columns;
