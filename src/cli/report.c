@@ -9,20 +9,22 @@
 #include <stdio.h>
 
 static const char usage[] =
-    "tally report RUN... [--output FILE] [--format FORMAT] [--plots DIR] [--tensorboard DIR]\n\n"
-    "Compares up to 64 run folders of tally train --output; unreadable ones are skipped.\n"
-    "A folder of runs stands for all of them.\n"
-    "Writes one self-contained file: loss and accuracy against steps, time and bytes; time\n"
-    "breakdown by run and rank; scaling; bytes by tensor and link; staleness; options and\n"
-    "command lines.\n\n"
+    "tally report [NAME=]RUN... [--output FILE] [--format FORMAT] [--plots DIR] [--tensorboard DIR]\n\n"
+    "Compares up to 128 run folders of tally train --output; unreadable ones are skipped.\n"
+    "A folder of runs stands for all of them, and NAME names their series: '4 bits=runs/qsgd'.\n"
+    "Writes one self-contained file, which opens with a table of quality, time and bytes, and up\n"
+    "to six plots. Folded below are the other plots; time by phase and rank; scaling; bytes by\n"
+    "tensor and link; staleness; options and command lines.\n\n"
     "Runs that differ only in the seed are one series, drawn as their mean and range; NAME-range.csv\n"
-    "has these. Plots such as final-accuracy-hosts show the results against an option that varies.\n\n"
+    "has these. Another model, data checksum, plug-in, release or placement on real hosts is another\n"
+    "series. Plots such as final-accuracy-hosts show the results against an option that varies.\n\n"
     "Without --output the file is report.html, which is also sent to a pipe. Markdown goes to\n"
     "standard output, and so does HTML if that is redirected to a file.\n\n"
-    "--plots DIR, or -o DIR/, writes each plot as a standalone SVG and its data as CSV. It replaces\n"
-    "only files that it wrote. -o NAME.svg or NAME.csv writes the plot of that name, or else the\n"
-    "first: loss-steps, loss-time, loss-bytes, accuracy-time, phases, ... For PDF or PNG, convert\n"
-    "the SVG: rsvg-convert -f pdf loss-time.svg -o loss-time.pdf\n\n";
+    "--plots DIR, or -o DIR/, writes the learning curves and final results as standalone SVG and as\n"
+    "CSV, and the other plots to DIR/details. It replaces only files that it wrote. -o NAME.svg or\n"
+    "NAME.csv writes the plot of that name, or else the first: loss-steps, loss-time, loss-bytes,\n"
+    "accuracy-time, phases, ... For PDF or PNG, convert the SVG:\n"
+    "rsvg-convert -f pdf loss-time.svg -o loss-time.pdf\n\n";
 
 static tally_status add_run(void *job, const char *word)
 {

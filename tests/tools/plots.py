@@ -69,7 +69,7 @@ def check_curves() -> None:
             found = {int(row["step"]): repr(float(row["value"])) for row in rows
                      if (row["run"], row["metric"]) == (cell(run), name)}
             assert found == wanted, (run, name, found, wanted)
-    assert {"steps", "training", "--strategy vote --hosts 4 --link 1gbit,50us"} <= set(texts("few/loss-steps.svg"))
+    assert {"steps", "training", "vote --link 1gbit,50us, 4 hosts"} <= set(texts("few/loss-steps.svg"))
     assert "validation" in texts("all/loss-steps.svg")
     assert "A series without finite values is not shown." in " ".join(texts("all/loss-steps.svg"))
 
@@ -86,7 +86,7 @@ def check_totals() -> None:
 
 
 def check_phases() -> None:
-    rows = table("all/phases.csv")
+    rows = table("all/details/phases.csv")
     for run in RUNS:
         phases = {row["phase"]: float(row["milliseconds"]) for row in rows if row["run"] == cell(run)}
         logged = metrics("async" if run == "running" else run)
@@ -109,8 +109,7 @@ def check_colors() -> None:
     for path in "few/loss-steps.svg", "train/accuracy-time.svg", "predict/step-time.svg":
         assert all(color(path, name) == color(report, name) for name in ("vote", "async")), path
     assert color("scaling/speedup.svg", "same") == color(report, "vote")
-    for path, names in ("few/loss-steps.svg", ("allreduce", ODD)), ("train/accuracy-time.svg", ("vote", "vote:lr=1e-9")):
-        assert color(path, names[0]) == color(path, names[1])
+    assert color("few/loss-steps.svg", "allreduce") != color("few/loss-steps.svg", ODD)
     # In print, only the markers tell series apart.
     for path, names in (("few/loss-steps.svg", ("allreduce", "vote", "async", ODD)),
                         ("train/accuracy-time.svg", ("allreduce", "vote", "async", "vote:lr=1e-9")),
@@ -140,13 +139,13 @@ def check_annotations() -> None:
     """Idle ranks and unequal steps are shown in the SVG, and leave the names in the CSV alone."""
     used = f"({load('async.json')['ranks']} of 8 ranks)"
     legend = " ".join(texts("few/accuracy-time.svg"))
-    assert f"--strategy async --hosts 8 --link 100mbit,5ms {used}" in legend and "--strategy allreduce" in legend
-    assert {"async", used, "(4 of 4 ranks)"} & set(texts("few/phases.svg")) == {"async", used}
-    for path in "all/loss-time.svg", "all/phases.svg", "final/time.svg", "final/final-accuracy.svg":
+    assert f"async --link 100mbit,5ms, 8 hosts {used}" in legend and "allreduce" in legend
+    assert {"async", used, "(4 of 4 ranks)"} & set(texts("few/details/phases.svg")) == {"async", used}
+    for path in "all/loss-time.svg", "all/details/phases.svg", "final/time.svg", "final/final-accuracy.svg":
         assert "(4 of 5 ranks)" in " ".join(texts(path)), path  # layerwise, with four layers
-    for plot in *pathlib.Path("all").glob("*.csv"), *pathlib.Path("final").glob("*.csv"):
+    for plot in *pathlib.Path("all").rglob("*.csv"), *pathlib.Path("final").glob("*.csv"):
         assert " ranks)" not in plot.read_text(encoding="utf-8"), plot
-    for path in "all/phases.svg", "all/loss-steps.svg", "final/time.svg", "final/bytes.svg", "final/phases.svg":
+    for path in "all/details/phases.svg", "all/loss-steps.svg", "final/time.svg", "final/bytes.svg", "final/phases.svg":
         assert "the whole training set in pdadmm" in " ".join(texts(path)), path
     note = " ".join(texts("final/time.svg"))
     assert all(part in note for part in ("40 in allreduce", "80 in vote:batch=16", "--comm.clock cpu")), note
@@ -166,13 +165,13 @@ def check_final_quality() -> None:
 
 def main() -> None:
     for folder in "all", "few", "train", "final", "scaling", "predict":
-        plots = list(pathlib.Path(folder).glob("*.svg"))
+        plots = list(pathlib.Path(folder).rglob("*.svg"))
         assert len(plots) >= 2, folder
         for path in plots:
             check_standalone(path)
     page = pathlib.Path("page.html").read_text(encoding="utf-8")
-    assert page.count("<svg ") == len(list(pathlib.Path("all").glob("*.svg")))
-    assert page.index("<svg ") < page.index("<table")
+    assert page.count("<svg ") == len(list(pathlib.Path("all").rglob("*.svg")))
+    assert page.index("<table") < page.index("<svg ")
     check_curves()
     check_totals()
     check_phases()

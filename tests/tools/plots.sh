@@ -83,16 +83,16 @@ cmp -s accuracy-time.csv all/accuracy-time.csv || fail "the name does not choose
 tally report runs --format csv
 cmp -s out all/loss-steps.csv || fail "--format csv prints something else"
 tally report runs --format svg -o only
-[ "$(cd only && ls)" = "$(cd all && ls -- *.svg)" ] || fail "--format svg wrote $(ls only)"
+[ "$(cd only && find -- * -type f | sort)" = "$(cd all && find -- * -name '*.svg' | sort)" ] || fail "--format svg wrote $(ls only)"
 [ ! -e report.html ] || fail "a page that nobody asked for"
 
 # ---- a folder keeps the user's files ----
 tally report runs/allreduce --plots few
 ! grep -q vote few/loss-steps.csv || fail "its own files are not replaced"
-echo "<!-- edited -->" >>few/phases.svg
-cp few/phases.svg edited
+echo "<!-- edited -->" >>few/details/phases.svg
+cp few/details/phases.svg edited
 expect 3 "are not replaced.*phases.svg" "$TALLY" report runs/vote --plots few
-cmp -s edited few/phases.svg || fail "an edited plot was replaced"
+cmp -s edited few/details/phases.svg || fail "an edited plot was replaced"
 mkdir mine
 echo precious >mine/loss-time.csv
 expect 3 "are not replaced.*loss-time.csv" "$TALLY" report runs/vote -o mine

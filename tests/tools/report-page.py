@@ -28,7 +28,7 @@ STRUCTURE = r"""(() => {
     must(all("main").length === 1 && all("nav[aria-label]").length === 1, "landmarks");
     must(all("h1").length === 1 && document.title === all("h1")[0].textContent, "title and h1");
     const links = all("nav a").map(a => a.getAttribute("href").slice(1));
-    const sections = all("section[aria-labelledby]").map(s => s.getAttribute("aria-labelledby"));
+    const sections = all("section[aria-labelledby]").map(s => s.getAttribute("aria-labelledby").replace(/-title$/, ""));
     must(links.length >= 6 && links.join() === sections.join(), "the contents are " + links + ", not " + sections);
     for (const section of all("section[aria-labelledby]"))
         must(section.getBoundingClientRect().height > 40, "nothing in " + section.getAttribute("aria-labelledby"));
@@ -71,7 +71,8 @@ CHECK = """axe.run(document, {resultTypes: ["violations"],
 
 # All of them, on a page that has few.
 OPEN = """(tables => tables.forEach(node => { node.open = tables.length < 30; }))
-    (document.querySelectorAll("details"))"""
+    (document.querySelectorAll("details:not(.fold)"))"""
+UNFOLD = "document.querySelectorAll('.fold').forEach(node => { node.open = true; })"
 
 
 def pixels(png):
@@ -198,6 +199,7 @@ def appearance_faults(page, variable):
 def wide_faults(chromium, path, appearance=True):
     page = chromium.open(path, WIDTHS[0])
     faults = walk(page)
+    page.evaluate(UNFOLD)
     page.evaluate(OPEN)
     faults += page.evaluate(STRUCTURE)
     faults += appearance_faults(page, FIRST_COLOR.get(path.name, ALLREDUCE)) if appearance else []
@@ -208,6 +210,7 @@ def wide_faults(chromium, path, appearance=True):
 
 def narrow_faults(chromium, path):
     page = chromium.open(path, WIDTHS[1])
+    page.evaluate(UNFOLD)
     faults = page.evaluate(STRUCTURE)
     page.evaluate(OPEN)
     faults += page.evaluate(STRUCTURE) + page.complaints()

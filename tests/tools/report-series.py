@@ -10,8 +10,13 @@ import xml.etree.ElementTree as tree
 SVG = "{http://www.w3.org/2000/svg}"
 
 
+def path_of(file: str) -> str:
+    folder, name = file.split("/")
+    return f"plots/{file}" if name.startswith(("loss-", "accuracy-", "final-")) else f"plots/{folder}/details/{name}"
+
+
 def table(plot: str) -> list[dict[str, str]]:
-    with open(f"plots/{plot}.csv", newline="", encoding="utf-8") as file:
+    with open(path_of(f"{plot}.csv"), newline="", encoding="utf-8") as file:
         return list(csv.DictReader(file, strict=True))
 
 
@@ -21,12 +26,12 @@ def curve(run: str, metric: str) -> dict[int, float]:
 
 
 def texts(plot: str) -> list[str]:
-    return [node.text or "" for node in tree.parse(f"plots/{plot}.svg").iter(SVG + "text")]
+    return [node.text or "" for node in tree.parse(path_of(f"{plot}.svg")).iter(SVG + "text")]
 
 
 def lines(plot: str) -> dict[str, tree.Element]:
     """The first path of each drawn series."""
-    groups = [g for g in tree.parse(f"plots/{plot}.svg").iter(SVG + "g") if g.findtext(SVG + "title")]
+    groups = [g for g in tree.parse(path_of(f"{plot}.svg")).iter(SVG + "g") if g.findtext(SVG + "title")]
     return {g.findtext(SVG + "title", ""): g.findall(SVG + "path")[0] for g in reversed(groups)}
 
 
@@ -82,19 +87,19 @@ def check_hosts() -> None:
     assert re.search(r"Omitted \(fewer than 10 timed steps\): short", check_speedups("hosts", 10).replace("\\", ""))
     for measure in "accuracy", "time", "bytes":
         assert points(f"hosts/final-{measure}-hosts", "hosts") == \
-            {"--strategy allreduce": [1, 2, 8], "--strategy vote": [2, 8], "one host": [1]}
+            {"allreduce": [1, 2, 8], "vote": [2, 8], "one host": [1]}
         assert "short" in " ".join(texts(f"hosts/final-{measure}-hosts"))
     colors = {name: path.attrib["stroke"] for name, path in lines("hosts/loss-steps").items()}
-    assert "--strategy vote --hosts 8" in colors and list(colors.values()).count(colors["--hosts 1"]) == 1, colors
+    assert "vote, 8 hosts" in colors and list(colors.values()).count(colors["allreduce, 1 host"]) == 1, colors
     assert points("teams/speedup", "ranks") == \
-        {"--strategy vote": [2, 4], "--strategy pdadmm": [4], "one host, --strategy allreduce": [2]}
+        {"vote": [2, 4], "pdadmm": [4], "one host, allreduce": [2]}
     assert table("teams/speedup")[-1]["speedup"] == "1"
-    assert "one host, --strategy allreduce" in lines("teams/final-time-hosts")
+    assert "one host, allreduce" in lines("teams/final-time-hosts")
     assert {"--batch-size 8", "--batch-size 32"} <= set(texts("batches/speedup"))
     assert {row["link"] for row in table("links/final-time-link")} == \
         {f"25gbit,2us{protocol}" for protocol in ("", ",tcp", ",rdma")}
     check_speedups("old", 6)
-    assert set(lines("old/loss-steps")) == {"--hosts 1", "--hosts 2", "--hosts 8"}, lines("old/loss-steps")
+    assert set(lines("old/loss-steps")) == {"allreduce, 1 host", "allreduce, 2 hosts", "allreduce, 8 hosts"}, lines("old/loss-steps")
 
 
 def check_lines(folder: str, wanted: dict[str, list[float]]) -> None:
@@ -109,7 +114,7 @@ def check_lines(folder: str, wanted: dict[str, list[float]]) -> None:
 
 def check_grid() -> None:
     jitter = "--attack straggler:ranks=all,factor=10,chance=0.1"
-    methods: dict[str, list[float]] = {"--compression qsgd": [2, 4], "--strategy async": [2, 4]}
+    methods: dict[str, list[float]] = {"qsgd": [2, 4], "async": [2, 4]}
     check_lines("jitter", {"allreduce, straggler": [1, 2, 4], **methods})
     assert jitter in " ".join(texts("jitter/final-time-hosts"))
     check_lines("grid", {"allreduce": [1, 2, 4], jitter: [1, 2, 4], **methods,
@@ -121,14 +126,14 @@ def check_grid() -> None:
         return float(manifest["options"]["batch"]) * int(manifest["ranks"]) / curve(f"grid/{run}", "train/seconds")[12]
 
     speedups = points("grid/speedup", "speedup")
-    assert math.isclose(speedups["--compression qsgd"][1], speed("bits4") / speed("plain1"))
-    assert math.isclose(speedups[f"--compression qsgd {jitter}"][1], speed("bits4j") / speed("plain1j"))
+    assert math.isclose(speedups["qsgd"][1], speed("bits4") / speed("plain1"))
+    assert math.isclose(speedups[f"qsgd {jitter}"][1], speed("bits4j") / speed("plain1j"))
 
 
 def check_options() -> None:
     check_lines("nets", {"--link 1gbit,50us": [1, 2, 4], "--link 25gbit,2us": [1, 2, 4]})
     assert {row["runs"] for row in table("nets/final-time-hosts")} == {"1"}
-    check_lines("cells", {"allreduce": [1, 2, 4], "--lr 0.01": [2, 4], "--lr 0.03": [8], "--compression topk": [2, 8],
+    check_lines("cells", {"allreduce": [1, 2, 4], "--lr 0.01": [2, 4], "--lr 0.03": [8], "topk": [2, 8],
                           "--optimizer adamw": [4], "(all ranks)": [4]})
     assert [row["series"] for row in table("cells/final-time-hosts") if row["runs"] != "1"] == ["'--lr 0.01"]
     plot = next(pathlib.Path("plots/keys").glob("final-time-*.csv")).stem
@@ -137,7 +142,7 @@ def check_options() -> None:
 
 def check_scaled() -> None:
     assert points("scaled/speedup", "ranks") == {"allreduce (hyperparameters vary)": [1, 2, 4], "--batch-size 8": [2, 4],
-                                                 "--strategy vote (hyperparameters vary)": [2, 4]}
+                                                 "vote (hyperparameters vary)": [2, 4]}
     assert all(len(ranks) == 1 for ranks in points("unscaled/speedup", "ranks").values())
 
 
@@ -146,6 +151,61 @@ def check_spike() -> None:
     assert len(heights) < 1000 and min(heights) < heights[0] - 10, (len(heights), min(heights), heights[0])
 
 
+def opening(report: str) -> list[list[str]]:
+    """The rows of the table that precedes everything folded."""
+    text = pathlib.Path(f"{report}.md").read_text(encoding="utf-8").split("<details>")[0]
+    return [line[2:-2].split(" | ") for line in text.splitlines() if line.startswith("| ")]
+
+
+def check_opening() -> None:
+    head, _, *rows = opening("hosts")
+    assert head == ["series", "hosts", "runs", "test accuracy (%)", "simulated time (s)", "sent by all ranks (kB)"], head
+    assert [row[:2] for row in rows] == [["allreduce", "2"], ["allreduce", "8"], ["allreduce", "1"], ["vote", "4"],
+                                         ["vote", "2"], ["vote", "8"]], rows
+    low, high = sorted(100 * curve(f"hosts/vote8-s{seed}", "test/accuracy")[12] for seed in (1, 2))
+    assert rows[-1][2:4] == ["2", f"{(low + high) / 2:.2f} ({low:.2f} to {high:.2f})"] and rows[3][2] == "0 of 1", rows
+    assert math.isclose(float(rows[-1][4].split()[0]), curve("hosts/vote8-s1", "train/seconds")[12], rel_tol=0.01)
+    page = pathlib.Path("hosts.html").read_text(encoding="utf-8").split("<details")[0]
+    titles = re.findall("<figcaption>(.*)</figcaption>", page)
+    assert len(titles) == 6 and titles[:2] == ["Final accuracy against hosts", "Final time against hosts"], titles
+    assert page.count("<table") == 1 and page.index("<table") < page.index("<svg")
+    assert len(list(pathlib.Path("plots/grid").glob("*.svg"))) == 10
+    assert "largest number of hosts" in " ".join(texts("grid/loss-time")) and "qsgd, 2 hosts" not in lines("grid/loss-time")
+    assert "bits2" in {row["run"] for row in table("grid/loss-time")}
+    assert [row[:3] for row in opening("named")[2:]] == [["a=b", "2", "2"], ["a=b", "8", "2"], ["Vote", "8", "2"]]
+    assert set(lines("named/loss-steps")) == {"a=b, 2 hosts", "a=b, 8 hosts", "Vote"}
+
+
+def check_identity() -> None:
+    """Only the runs named "same" are averaged."""
+    for folder in "model", "data", "placement", "machine", "plugin", "clock":
+        assert [row[2] for row in opening(folder)[2:]] == ["1", "2"], (folder, opening(folder))
+        assert len(lines(f"{folder}/loss-steps")) == 2
+    head, _, simulated, measured = opening("clock")
+    assert head[4:6] == ["simulated time (s)", "measured time (s)"] and simulated[5] == measured[4] == "", head
+
+
+def styles(plot: str) -> dict[str, tuple[str, str, str]]:
+    """The color, shape and fill of each series' marker."""
+    return {g.findtext(SVG + "title", ""): (mark.attrib["stroke"], re.sub("^M[^m]*", "", mark.attrib["d"]), mark.attrib["fill"])
+            for g in tree.parse(path_of(f"{plot}.svg")).iter(SVG + "g") if g.findtext(SVG + "title")
+            for mark in g.findall(SVG + "path") if mark.attrib["fill"] != "none"}
+
+
+def check_styles() -> None:
+    wanted = styles("grid/final-time-hosts")
+    assert len(set(wanted.values())) == len(wanted) == 6 == len({style[0] for style in wanted.values()}), wanted
+    for plot in "final-accuracy-bytes", "speedup":
+        assert wanted.items() <= styles(f"grid/{plot}").items(), plot
+    curves = styles("grid/loss-time")
+    assert len(set(curves.values())) == len(curves) == 8 and set(wanted.values()) <= set(curves.values()), curves
+    many = styles("many/final-accuracy-time")
+    assert len(set(many.values())) == len(many) == 70
+
+
+check_opening()
+check_identity()
+check_styles()
 check_attacks()
 check_bits()
 check_hosts()

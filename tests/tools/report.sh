@@ -298,7 +298,8 @@ row = re.search(r'<th scope="row">shared-out</th><td>[^<]*\(hyperparameters vary
 ranks, _, samples, _, speed, speedup, efficiency = map(float, re.findall(r'data value="([^"]*)"', row))
 assert (ranks, samples) == (4, 64) and math.isclose(speed, 64 / seconds[1]), row
 assert math.isclose(speedup, seconds[0] / seconds[1]) and math.isclose(efficiency, speedup / 2), row
-row = re.search(r'<th scope="row">wide</th>(?:<td[^>]*><data value="[^"]*">[^<]*</data></td>){5}</tr>', wide)[0]
+row = re.search(r'<th scope="row">wide</th>(?:<td[^>]*><data value="[^"]*">[^<]*</data></td>){5}</tr>',
+                wide.split("Stragglers")[1])[0]
 ranks, median, longest, slowest, ratio = map(float, re.findall(r'data value="([^"]*)"', row))
 assert (ranks, median, longest, slowest) == (20, 16.5, 26, 19) and abs(ratio - 26 / 16.5) < 1e-12, row
 told = re.search(r"In simulated seconds of all steps.*?</desc>", wide)[0]

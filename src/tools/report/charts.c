@@ -18,7 +18,12 @@ static tally_status add_figure(report_page *p, const plot_figure *f)
     plot_figure_note(f, &note);
     TALLY_TRY(tally_strbuf_status(&svg));
     TALLY_TRY(tally_strbuf_status(&note));
-    sheet_picture(&p->sheet, svg.at, f->caption.title, tally_strbuf_text(&note).at);
+    if (p->holds && p->held_count < REPORT_HELD_MOST)
+        p->held[p->held_count++] = (report_picture){
+            f->caption.name, report_format(p, "%s", (char *)svg.at), f->caption.title,
+            report_format(p, "%s", tally_strbuf_text(&note).at)};
+    else
+        sheet_picture(&p->sheet, svg.at, f->caption.title, tally_strbuf_text(&note).at);
     return p->files.path ? plot_files_add(&p->files, f) : TALLY_OK;
 }
 

@@ -10,13 +10,14 @@
 #include "tools/report/sheet.h"
 
 enum {
-    REPORT_RUNS_MOST = 64,
+    REPORT_RUNS_MOST = 128,
+    REPORT_HELD_MOST = 16,
     REPORT_DRAWN_MOST = 16, /* of more runs, none has pictures of its own */
     CHART_METRICS_MOST = 4
 };
 
 /* Runs of a page, one bit each. */
-typedef uint64_t report_set;
+__extension__ typedef unsigned __int128 report_set;
 
 static inline report_set report_only(size_t run)
 {
@@ -26,7 +27,14 @@ static inline report_set report_only(size_t run)
 /* runs must not be empty. */
 static inline size_t report_first(report_set runs)
 {
-    return (size_t)__builtin_ctzll(runs);
+    return (size_t)((uint64_t)runs ? __builtin_ctzll((uint64_t)runs)
+                                   : 64 + __builtin_ctzll((uint64_t)(runs >> 64)));
+}
+
+static inline int report_count(report_set runs)
+{
+    return __builtin_popcountll((uint64_t)runs) +
+           __builtin_popcountll((uint64_t)(runs >> 64));
 }
 
 /* Runs that are drawn as one series. */
@@ -56,6 +64,11 @@ typedef struct report_sweep {
 #define REPORT_TRAFFIC_NOTE                                                            \
     "Bytes are those of the training steps, without control messages, evaluation, checkpoints and setup."
 
+/* A plot that has been drawn, and is not yet on the page. */
+typedef struct report_picture {
+    const char *name, *svg, *title, *note;
+} report_picture;
+
 /* What the parts of a report share. */
 typedef struct report_page {
     report_sheet sheet;
@@ -64,8 +77,7 @@ typedef struct report_page {
     tally_arena memory;   /* labels, metrics, and the results of report_format */
     const char **metrics; /* the names that any run has, in order of appearance */
     size_t metric_count;
-    const char *name[REPORT_RUNS_MOST];  /* of each run, and unique */
-    const char *label[REPORT_RUNS_MOST]; /* the same, short enough for a table */
+    const char *name[REPORT_RUNS_MOST]; /* of each run, and unique */
     /* annotations.h: texts of each run for its plots, or NULL. */
     const char *used_ranks[REPORT_RUNS_MOST], *samples[REPORT_RUNS_MOST];
     /* series/series.c: the runs of a series share their legend and style. */
@@ -75,25 +87,26 @@ typedef struct report_page {
     report_set series[REPORT_RUNS_MOST]; /* of each run; 0: it is alone */
     const char *series_name[REPORT_RUNS_MOST], *legend[REPORT_RUNS_MOST];
     plot_style style[REPORT_RUNS_MOST];
+    report_set hidden;     /* the runs whose learning curves are only in the CSV */
+    report_sweep sweep;    /* the lines of the final results */
     report_sweep by_ranks; /* the lines of speedups */
-    plot_files files;      /* plots are kept for it if it has a path */
-    int pictures;          /* so far */
-    size_t left_out;       /* folders that cannot be read */
-    tally_strbuf reasons;  /* why, each a clause */
+    bool holds;            /* plots go to `held`, from which the opening chooses */
+    report_picture held[REPORT_HELD_MOST];
+    size_t held_count;
+    plot_files files;     /* plots are kept for it if it has a path */
+    int pictures;         /* so far */
+    size_t left_out;      /* folders that cannot be read */
+    tally_strbuf reasons; /* why, each a clause */
 } report_page;
 
 static inline report_set report_all(const report_page *p)
 {
-    return p->count < REPORT_RUNS_MOST ? report_only(p->count) - 1 : UINT64_MAX;
+    return p->count < REPORT_RUNS_MOST ? report_only(p->count) - 1 : ~(report_set)0;
 }
 
 /* A string that lasts as long as the page.  Without memory it is "", and writing the page
  * fails at its end. */
 const char *report_format(report_page *p, const char *format, ...) TALLY_PRINTF(2, 3);
-
-/* The last characters of a longer word, at most `most`: paths and tensors differ at
- * their ends. */
-const char *report_shorten(report_page *p, const char *word, size_t most);
 
 /* One or more metrics over steps, seconds and bytes, of all runs in one picture each.
  */

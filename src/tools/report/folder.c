@@ -12,6 +12,7 @@
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/description.h"
 
+#include <inttypes.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -158,9 +159,13 @@ static tally_status read_weights_file(report_run *r, const char *path)
 static tally_status read_tensors_of(report_run *r, uint64_t step)
 {
     char folder[TALLY_PATH_MOST], path[TALLY_PATH_MOST], name[32];
+    TALLY_SCOPED_MANIFEST m = {0};
     bool exists;
 
     TALLY_TRY(tally_checkpoint_path(folder, r->path, step, ""));
+    TALLY_TRY(tally_manifest_read(&m, folder));
+    if (m.data_hash)
+        snprintf(r->data_hash, sizeof r->data_hash, "%016" PRIx64, m.data_hash);
     for (int stage = 0;; stage++) {
         tally_numbered_name(name, sizeof name, "weights", stage);
         TALLY_TRY(tally_path(path, "%s/%s", folder, name));
@@ -206,6 +211,8 @@ tally_status report_run_open(report_run *r, const char *path)
     r->name = slash && slash[1] ? slash + 1 : r->path;
     TALLY_TRY(tally_description_read(&r->manifest, r->path));
     r->options = json_object_get(r->manifest, "options");
+    snprintf(r->data_hash, sizeof r->data_hash, "%s",
+             tally_json_text_at(json_object_get(r->manifest, "files"), "data"));
     r->used = report_used_options(r->options);
     if (r->options && !r->used)
         return TALLY_FAIL(MEMORY, "no memory for the options of %s", path);

@@ -37,10 +37,12 @@ typedef struct report_tensor {
 typedef struct report_run {
     tally_arena strings; /* the path, and all names and shapes */
     char *path;
-    const char *name; /* of the folder, the end of its path */
-    json_t *manifest; /* run/checkpoint/description.h */
-    json_t *options;  /* its object of texts */
-    json_t *used;     /* those of them that had an effect */
+    const char *name;   /* of the folder, the end of its path */
+    const char *title;  /* that the user gave to its series, or NULL; borrowed */
+    char data_hash[17]; /* in hexadecimal; "" if it is unknown */
+    json_t *manifest;   /* run/checkpoint/description.h */
+    json_t *options;    /* its object of texts */
+    json_t *used;       /* those of them that had an effect */
     /* series/given.c: the used options, key by key; those that the user gave; and how. */
     json_t *stored, *given, *words;
     json_t *verdict; /* what rows of each class were taken for; NULL: it does not say */

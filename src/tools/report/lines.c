@@ -83,7 +83,7 @@ static void average(plot_series *to, tally_arena *arena, plot_series *const *cur
 
 /* Appends a mean for each metric that several runs of a series have, and hides their curves. */
 static void add_means(const report_page *p, plot_chart *c, plot_series *series,
-                      tally_arena *arena, const size_t *runs, double *const *steps)
+                      tally_arena *arena, size_t *runs, double *const *steps)
 {
     const size_t count = c->count;
 
@@ -105,6 +105,7 @@ static void add_means(const report_page *p, plot_chart *c, plot_series *series,
         mean->count = 0;
         mean->is_summary = true;
         average(mean, arena, curves, their_steps, n);
+        runs[c->count] = runs[i];
         c->count += mean->count > 0;
         while (n > 0 && mean->count > 0)
             curves[--n]->is_hidden = true;
@@ -120,6 +121,7 @@ static double ratio_of_ends(const plot_chart *c)
     for (const plot_series *s = c->series; s < c->series + c->count; s++) {
         const double end = plot_amount(s->x[s->count - 1]);
 
+        if (s->is_hidden) continue;
         if (end > 0) least = fmin(least, end);
         most = fmax(most, end);
     }
@@ -178,10 +180,12 @@ tally_status report_draw_lines(report_page *p, const report_chart *chart,
             runs[c.count] = k;
             c.count += s->count > 0;
         }
-        if (c.count > before && !(p->series[k] & (report_only(k) - 1)))
+        if (c.count > before && !(p->hidden >> k & 1) &&
+            !(p->series[k] & (report_only(k) - 1)))
             report_values_add(&samples,
-                              p->series[k] > report_only(k) ? p->series_name[k]
-                                                            : p->name[k],
+                              p->series[k] > report_only(k) || p->runs[k].title
+                                  ? p->series_name[k]
+                                  : p->name[k],
                               p->samples[k]);
     }
     if (by == REPORT_STEPS) c.caption.note = report_note_of_steps(p, NULL, &samples);
@@ -190,6 +194,12 @@ tally_status report_draw_lines(report_page *p, const report_chart *chart,
     if (ratio_of_ends(&c) <= 0) return TALLY_OK;
     add_means(p, &c, series, &arena, runs, steps);
     TALLY_TRY(tally_arena_check(&arena, "the means of %s", chart->title));
+    for (size_t i = 0; i < c.count; i++)
+        series[i].is_hidden |= p->hidden >> runs[i] & 1;
+    if (p->hidden)
+        c.caption.note = report_format(
+            p, "Each method is shown at its largest number of hosts.%s%s",
+            c.caption.note ? " " : "", c.caption.note ? c.caption.note : "");
     c.x.is_logarithmic = by != REPORT_STEPS && ratio_of_ends(&c) > 8;
     if (chart->target > 0)
         series[c.count++] = plot_guide(label_of_target(p, chart), NULL, &chart->target);

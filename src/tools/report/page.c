@@ -92,16 +92,14 @@ static bool is_there(const report_page *p, const report_chart *chart)
     return false;
 }
 
-/* Two charts side by side, against steps, time and bytes. */
+/* Two charts against steps, time and bytes. */
 static tally_status draw_pair(report_page *p, const report_chart *left,
                               const report_chart *right)
 {
-    sheet_pictures_begin(&p->sheet);
     for (report_over over = 0; over < REPORT_OVER; over++) {
         TALLY_TRY(report_draw_lines(p, left, over));
         TALLY_TRY(report_draw_lines(p, right, over));
     }
-    sheet_pictures_end(&p->sheet);
     return TALLY_OK;
 }
 
@@ -110,14 +108,15 @@ static bool has_returns(const report_page *p)
     return is_there(p, &returns);
 }
 
-static tally_status write_curves(report_page *p)
+/* The plots that compare runs.  The files of all later ones are details. */
+static tally_status draw_comparisons(report_page *p)
 {
-    if (p->count == 1) report_write_facts(p);
+    p->holds = true;
     if (has_returns(p)) TALLY_TRY(draw_pair(p, &returns, &divergence));
     TALLY_TRY(draw_pair(p, &loss, &accuracy));
-    TALLY_TRY(report_draw_sweep(p));
-    if (p->pictures == 0 && p->sheet.style == REPORT_HTML)
-        sheet_say(&p->sheet, "No values have been logged yet.");
+    TALLY_TRY(report_draw_final(p));
+    p->holds = false;
+    p->files.adds_details = true;
     return TALLY_OK;
 }
 
@@ -192,11 +191,6 @@ static tally_status write_others(report_page *p)
 
 /* ---- the page ---- */
 
-static bool is_html(const report_page *p)
-{
-    return p->sheet.style == REPORT_HTML;
-}
-
 static bool has_probes(const report_page *p)
 {
     return has_prefix(p, REPORT_PROBES);
@@ -212,8 +206,9 @@ static const struct {
     bool (*is_there)(const report_page *p); /* NULL: always */
     tally_status (*write)(report_page *p);
 } sections[] = {
-    {"curves",       "Learning curves",          is_html,            write_curves             },
-    {"summary",      "Summary",                  NULL,               report_write_summary     },
+    {"comparison",   "Results",                  NULL,               report_write_comparison  },
+    {"curves",       "More plots",               report_has_held,    report_write_held        },
+    {"summary",      "Results by run",           NULL,               report_write_summary     },
     {"returns",      "Returns",                  has_returns,        write_returns            },
     {"loss",         "Loss",                     NULL,               write_loss               },
     {"accuracy",     "Accuracy",                 NULL,               write_accuracy           },
@@ -251,10 +246,10 @@ enum { TITLE_MOST = 5 }; /* runs whose names stand in it */
 static void write_title(report_page *p)
 {
     const char *runs =
-        p->count > TITLE_MOST ? report_format(p, "%zu runs", p->count) : p->label[0];
+        p->count > TITLE_MOST ? report_format(p, "%zu runs", p->count) : p->name[0];
 
     for (size_t i = 1; i < p->count && p->count <= TITLE_MOST; i++)
-        runs = report_format(p, "%s, %s", runs, p->label[i]);
+        runs = report_format(p, "%s, %s", runs, p->name[i]);
     sheet_begin(&p->sheet, report_format(p, "Tally report: %s", runs));
 }
 
@@ -263,17 +258,16 @@ tally_status report_page_write(report_page *p)
     report_sheet *s = &p->sheet;
 
     TALLY_TRY(list_metrics(p));
-    p->by_ranks = report_sweep_of(
-        p, json_object_get(p->varied, "hosts") ? "hosts" : "ranks-per-host", true);
+    if (report_draws(p)) TALLY_TRY(draw_comparisons(p));
     write_title(p);
     write_contents(p);
-    if (!is_html(p) && report_draws(p)) TALLY_TRY(write_curves(p));
     if (p->left_out)
         sheet_say(s, "Left out, since %s cannot be read: %s.",
                   p->left_out == 1 ? "it" : "they", tally_strbuf_text(&p->reasons).at);
     for (size_t i = 0; i < SECTIONS; i++) {
         if (!has_section(p, i)) continue;
-        sheet_section(s, sections[i].id, sections[i].title);
+        (i ? sheet_folded_section : sheet_section)(s, sections[i].id,
+                                                   sections[i].title);
         TALLY_TRY(sections[i].write(p));
     }
     sheet_end(s, "Written by tally " TALLY_VERSION

@@ -22,15 +22,17 @@ const char *report_shown(report_page *p, const char *option, const char *text);
 /* Whether a run's seconds are those of a virtual clock. */
 bool report_is_simulated(const report_run *r);
 
+bool report_has_one_node(const report_run *r);
+
 /* Whether run k has one rank, or is the smallest job on one host beside jobs on several. */
 bool report_is_one_host(const report_page *p, size_t k);
 
 /* The label of an axis of time, which says if runs are simulated. */
 const char *report_time_label(report_page *p, const char *label);
 
-/* colours.c: the color of a run's strategy; sets the style of each line. */
+/* colours.c: the color of a run's strategy; sets the style of each run from p->sweep. */
 size_t report_color_of_run(const report_run *r);
-void report_choose_styles(const report_page *p, report_line *lines, size_t count);
+void report_choose_styles(report_page *p);
 
 /* An option under the name that the command line shows: "--batch-size". */
 const char *report_flag(report_page *p, const char *name);
@@ -80,7 +82,12 @@ bool report_has_hosts(const report_page *p);
 /* scaling.c: whether some runs differ in their ranks alone. */
 bool report_has_scaling(const report_page *p);
 
+/* comparison.c: whether there are more curves and final results than the opening shows. */
+bool report_has_held(const report_page *p);
+
 /* What stands under the headings of sections and of their parts. */
+tally_status report_write_comparison(report_page *p);
+tally_status report_write_held(report_page *p);
 void report_write_facts(report_page *p);
 tally_status report_write_summary(report_page *p);
 tally_status report_write_adaptation(report_page *p);

@@ -21,15 +21,6 @@ const char *report_format(report_page *p, const char *format, ...)
     return tally_arena_adopt(&p->memory, text) ? text : "";
 }
 
-const char *report_shorten(report_page *p, const char *word, size_t most)
-{
-    const char *tail = word + strlen(word);
-
-    while (tail > word && most > 0)
-        most -= ((unsigned char)*--tail & 0xc0) != 0x80; /* UTF-8 */
-    return report_format(p, "%s%s", tail > word ? "\xe2\x80\xa6" : "", tail);
-}
-
 const char *report_flag(report_page *p, const char *name)
 {
     char label[TALLY_LABEL_MOST];
@@ -59,7 +50,7 @@ bool report_is_simulated(const report_run *r)
     return tally_spec_provides(&tally_comm_family, comm, "simulated_ranks");
 }
 
-static bool has_one_node(const report_run *r)
+bool report_has_one_node(const report_run *r)
 {
     return report_given_ranks(r) == 1 ||
            report_given_ranks(r) <= report_run_number(r, "ranks_on_node_0");
@@ -71,10 +62,10 @@ bool report_is_one_host(const report_page *p, size_t k)
     bool stands_out = ranks == 1;
 
     for (const report_run *r = p->runs; r < p->runs + p->count; r++) {
-        if (has_one_node(r) && report_given_ranks(r) < ranks) return false;
-        stands_out |= !has_one_node(r);
+        if (report_has_one_node(r) && report_given_ranks(r) < ranks) return false;
+        stands_out |= !report_has_one_node(r);
     }
-    return stands_out && has_one_node(&p->runs[k]);
+    return stands_out && report_has_one_node(&p->runs[k]);
 }
 
 const char *report_time_label(report_page *p, const char *label)

@@ -2,7 +2,7 @@
  *
  *     folder.c, metrics.c       a run folder as it is read
  *     page.c                    the sections
- *     summary.c ... runs.c      one section each; rows.c: the table behind lines
+ *     section/                  one section each; rows.c: the table behind lines
  *     landscape.c               curves and surfaces that probes have kept
  *     indexed.c                 adaptation and staleness
  *     lines.c, charts.c, plot/  plots, on the page and as files; colours.c
@@ -74,8 +74,6 @@ static tally_status choose_plots(report_job *j, plot_files *files)
 
 /* ---- names ---- */
 
-enum { SHOWN = 14 }; /* characters of a label */
-
 static bool is_shared(const report_page *p, size_t i, const char *label)
 {
     for (size_t k = 0; k < p->count; k++)
@@ -90,18 +88,29 @@ static bool is_taken(const char *const *texts, size_t i)
     return false;
 }
 
-/* Runs with the same name are labeled by path; equal labels get numbers. */
+/* The length of the folders with which all paths begin. */
+static size_t common_prefix(const report_page *p)
+{
+    const char *first = p->runs->path;
+    size_t n = strlen(first);
+
+    for (const report_run *r = p->runs; r < p->runs + p->count; r++)
+        while (n > 0 && (first[n - 1] != '/' || strncmp(first, r->path, n) != 0))
+            n--;
+    return n;
+}
+
+/* Runs with the same name are named by where their paths differ; equal paths get numbers. */
 static void label_runs(report_page *p)
 {
+    const size_t common = common_prefix(p);
+
     for (size_t i = 0; i < p->count; i++) {
         const report_run *r = &p->runs[i];
 
-        p->name[i] = is_shared(p, i, r->name) ? r->path : r->name;
-        p->label[i] = report_shorten(p, p->name[i], SHOWN);
+        p->name[i] = is_shared(p, i, r->name) ? r->path + common : r->name;
         if (is_taken(p->name, i))
             p->name[i] = report_format(p, "%zu: %s", i + 1, p->name[i]);
-        if (is_taken(p->label, i))
-            p->label[i] = report_format(p, "%zu: %s", i + 1, p->label[i]);
     }
 }
 
@@ -152,46 +161,74 @@ static void leave_out(report_page *p)
     tally_error_clear();
 }
 
-static bool has_manifest(const char *folder)
+static bool is_run(report_page *p, const char *folder)
 {
-    char path[TALLY_PATH_MOST];
-
-    return !tally_path(path, "%s/manifest.json", folder) && access(path, F_OK) == 0;
+    return tally_file_exists(report_format(p, "%s/manifest.json", folder));
 }
 
-static void add_folder(report_job *j, const char *path)
+typedef struct found_runs {
+    const char *folders[REPORT_RUNS_MOST], *titles[REPORT_RUNS_MOST];
+    size_t count; /* may exceed the arrays */
+} found_runs;
+
+static void add_folder(found_runs *j, const char *path, const char *title)
 {
-    if (j->count < REPORT_RUNS_MOST) j->folders[j->count] = path;
+    if (j->count < REPORT_RUNS_MOST) {
+        j->folders[j->count] = path;
+        j->titles[j->count] = title;
+    }
     j->count++;
 }
 
-/* A folder that is no run stands for the runs directly in it, if it has any. */
-static void add_runs_in(report_job *j, report_page *p, const char *folder)
+/* Adds the runs directly in a folder, or else those in its subfolders, down to `levels` below it. */
+static void add_runs_in(found_runs *j, report_page *p, const char *folder,
+                        const char *title, int levels)
 {
     struct dirent **entries = NULL;
-    const int count =
-        has_manifest(folder) ? 0 : scandir(folder, &entries, NULL, versionsort);
+    const int count = scandir(folder, &entries, NULL, versionsort);
     const size_t before = j->count;
 
-    for (int i = 0; i < count; i++) {
-        const char *name = entries[i]->d_name;
-        const char *path = report_format(
-            p, "%s%s%s", folder, folder[strlen(folder) - 1] == '/' ? "" : "/", name);
+    for (int pass = 0; pass < 1 + (levels > 1) && j->count == before; pass++)
+        for (int i = 0; i < count; i++) {
+            const char *name = entries[i]->d_name;
+            const char *path =
+                report_format(p, "%s%s%s", folder,
+                              folder[strlen(folder) - 1] == '/' ? "" : "/", name);
 
-        if (name[0] != '.' && has_manifest(path)) add_folder(j, path);
+            if (name[0] == '.' || strcmp(name, "checkpoints") == 0) continue;
+            if (pass)
+                add_runs_in(j, p, path, title, levels - 1);
+            else if (is_run(p, path))
+                add_folder(j, path, title);
+        }
+    for (int i = 0; i < count; i++)
         free(entries[i]);
-    }
     free(entries);
-    if (j->count == before) add_folder(j, folder);
+}
+
+/* word: FOLDER or NAME=FOLDER, either of which may contain "=". */
+static void add_word(found_runs *j, report_page *p, const char *word)
+{
+    const char *folder = word, *title = NULL;
+    const size_t before = j->count;
+
+    for (const char *at = strchr(word, '='); at && !tally_file_exists(folder);
+         at = strchr(at + 1, '='))
+        if (at > word && tally_file_exists(at + 1)) {
+            folder = at + 1;
+            title = report_format(p, "%.*s", (int)(at - word), word);
+        }
+    if (!is_run(p, folder)) add_runs_in(j, p, folder, title, 3);
+    if (j->count == before) add_folder(j, folder, title);
 }
 
 /* Skips unreadable folders; if none can be read, returns the last error. */
 static tally_status read_runs(const report_job *given, report_page *p)
 {
-    report_job found = {0}, *j = &found;
+    found_runs found = {0}, *j = &found;
 
     for (size_t i = 0; i < given->count; i++)
-        add_runs_in(j, p, given->folders[i]);
+        add_word(j, p, given->folders[i]);
     if (j->count > REPORT_RUNS_MOST)
         return TALLY_FAIL(
             OPTION, "tally report takes at most %d runs, and these folders have %zu",
@@ -200,7 +237,7 @@ static tally_status read_runs(const report_job *given, report_page *p)
         tally_status status = report_run_open(&p->runs[p->count], j->folders[i]);
 
         if (status == TALLY_OK)
-            p->count++;
+            p->runs[p->count++].title = j->titles[i];
         else if (status == TALLY_MEMORY || (p->count == 0 && i + 1 == j->count))
             return status;
         else

@@ -67,7 +67,7 @@ static void write_table(report_page *p, size_t k, const report_chart *chart)
 {
     rows t = choose(&p->runs[k], chart);
     const char *heads[HEADS_MOST] = {"#step", "#seconds", ("#" REPORT_TRAFFIC_COLUMN)};
-    const char *caption = report_format(p, "%s of %s", chart->title, p->label[k]);
+    const char *caption = report_format(p, "%s of %s", chart->title, p->name[k]);
     size_t all = 0, last = 0;
 
     if (t.count == 0) return;

@@ -48,8 +48,16 @@ void sheet_begin(report_sheet *s, const char *title)
     add_line(s, "<h1>", "</h1>", "# ", title);
 }
 
+static void end_fold(report_sheet *s)
+{
+    if (s->is_in_fold)
+        report_add(&s->text, "%s</details>\n\n", is_html(s) ? "</div>\n" : "");
+    s->is_in_fold = false;
+}
+
 void sheet_end(report_sheet *s, const char *words)
 {
+    end_fold(s);
     if (is_html(s)) report_add(&s->text, "</section>\n<footer>\n");
     add_line(s, "<p>", "</p>", "", words);
     if (is_html(s)) report_add(&s->text, "</footer>\n</main>\n</body>\n</html>\n");
@@ -69,12 +77,31 @@ void sheet_contents(report_sheet *s, const sheet_link *links)
 
 void sheet_section(report_sheet *s, const char *id, const char *title)
 {
+    end_fold(s);
     s->pictures = 0;
     if (is_html(s))
         report_add(&s->text,
                    "</section>\n<section aria-labelledby=\"%s\">\n<h2 id=\"%s\">", id,
                    id);
     add_line(s, "", "</h2>", "## ", title);
+}
+
+/* The link leads into the fold, which a browser then opens. */
+void sheet_folded_section(report_sheet *s, const char *id, const char *title)
+{
+    end_fold(s);
+    s->is_in_fold = true;
+    s->pictures = 0;
+    if (is_html(s))
+        report_add(&s->text,
+                   "</section>\n<section aria-labelledby=\"%s-title\">\n"
+                   "<details class=\"fold\">\n<summary><h2 id=\"%s-title\">",
+                   id, id);
+    add_line(s, "", "</h2></summary>", "## ", title);
+    if (is_html(s))
+        report_add(&s->text, "<div id=\"%s\">\n", id);
+    else
+        report_add(&s->text, "<details><summary>Show</summary>\n\n");
 }
 
 void sheet_part(report_sheet *s, const char *title)
@@ -305,6 +332,17 @@ void sheet_percent(report_sheet *s, double share)
     else
         report_add_number(&s->text, share);
     close_number(s);
+}
+
+void sheet_mean(report_sheet *s, double x, const char *text, const char *range)
+{
+    open_number(s, x);
+    add_words(s, text);
+    if (is_html(s)) report_add(&s->text, "</data>");
+    if (*range) report_add(&s->text, " %s", is_html(s) ? "<small>" : "");
+    add_words(s, range);
+    if (*range && is_html(s)) report_add(&s->text, "</small>");
+    close_cell(s);
 }
 
 void sheet_no_cell(report_sheet *s)

@@ -15,6 +15,7 @@ typedef struct report_sheet {
     int tables;      /* so far */
     bool begun;      /* a line of code has a word */
     bool folded;     /* the open one */
+    bool is_in_fold; /* of a section */
     int pictures;    /* of the last row of them */
     bool unfolds;    /* the next folded table */
     size_t at, last; /* the cell of a row that comes next, and the last one */
@@ -28,6 +29,7 @@ void sheet_end(report_sheet *s, const char *words); /* at the foot */
 
 /* A section; id: a word of letters, for links. */
 void sheet_section(report_sheet *s, const char *id, const char *title);
+void sheet_folded_section(report_sheet *s, const char *id, const char *title);
 void sheet_part(report_sheet *s, const char *title); /* of a section */
 void sheet_say(report_sheet *s, const char *format, ...) TALLY_PRINTF(2, 3);
 
@@ -66,7 +68,9 @@ void sheet_table_begin(report_sheet *s, bool folded, const char *caption, size_t
 void sheet_words(report_sheet *s, const char *words);
 void sheet_number(report_sheet *s, double x);
 void sheet_percent(report_sheet *s, double share); /* 0.984 is shown as 98.40 % */
-void sheet_no_cell(report_sheet *s);               /* there is no value */
+/* x is shown as `text`, followed by `range` in small letters. */
+void sheet_mean(report_sheet *s, double x, const char *text, const char *range);
+void sheet_no_cell(report_sheet *s); /* there is no value */
 void sheet_table_end(report_sheet *s);
 
 /* The value if it is known, else an empty cell. */

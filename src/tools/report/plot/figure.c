@@ -110,9 +110,9 @@ void plot_add_segment(plot_figure *f, plot_point from, plot_point to, const char
 /* Lines of one color differ in their opacity too, since they often lie close together. */
 static const char *opacity_of(plot_style style)
 {
-    static const char *const opacities[] = {"1", "0.55", "0.78"};
+    static const char *const opacities[] = {"1", "0.6", "0.38", "0.24"};
 
-    return opacities[style.shade % 3];
+    return opacities[style.shade % 4];
 }
 
 void plot_begin_path(plot_figure *f, plot_style style)

@@ -11,8 +11,8 @@
 enum { PLOT_WIDTH = 480, PLOT_MARGIN = 8, PLOT_LINE_HEIGHT = 18 }; /* pixels */
 
 /* Markers tell series apart without their colors, as in print.  0 is none on a line, and a disk
- * as a point.  The shapes repeat after ten. */
-enum { PLOT_HOLLOW_CIRCLE = 5 };
+ * as a point.  The shapes repeat after PLOT_MARKERS. */
+enum { PLOT_HOLLOW_CIRCLE = 5, PLOT_MARKERS = 10 };
 
 typedef enum plot_stroke {
     PLOT_SOLID,

@@ -136,7 +136,7 @@ tally_status plot_files_add(plot_files *files, const plot_figure *f)
                                   sizeof *files->at));
     plot_file *file = &files->at[files->count];
 
-    *file = (plot_file){0};
+    *file = (plot_file){.is_detail = files->adds_details};
     const size_t n = make_name(file, f->caption.name);
 
     for (int copy = 2; is_taken(files, file->name); copy++)
@@ -149,7 +149,7 @@ tally_status plot_files_add(plot_files *files, const plot_figure *f)
     if (!f->ranges.n) return TALLY_OK;
     plot_file *ranges = &files->at[files->count++];
 
-    *ranges = (plot_file){0};
+    *ranges = (plot_file){.is_detail = files->adds_details};
     memcpy(stpcpy(ranges->name, file->name), "-range", sizeof "-range");
     tally_strbuf_add(&ranges->contents[PLOT_CSV], f->ranges.at, f->ranges.n);
     return tally_strbuf_status(&ranges->contents[PLOT_CSV]);
@@ -286,14 +286,18 @@ static tally_status write_folder(const plot_files *files)
         for (plot_format k = 0; k < PLOT_FORMATS; k++) {
             if (!is_wanted(files, k) || (k == PLOT_SVG && !file->contents[k].n))
                 continue;
-            written++;
-            TALLY_TRY(
-                tally_path(path, "%s/%s%s", files->path, file->name, extensions[k]));
+            const char *below = file->is_detail ? "details/" : "";
+
+            written += !file->is_detail;
+            TALLY_TRY(tally_path(path, "%s/%s", files->path, below));
+            TALLY_TRY(tally_directory_make(path));
+            TALLY_TRY(tally_path(path, "%s/%s%s%s", files->path, below, file->name,
+                                 extensions[k]));
             if (may_replace(path, &list))
                 TALLY_TRY(tally_file_replace(path, file->contents[k].at,
                                              file->contents[k].n));
             else
-                report_add(&kept, " %s%s", file->name, extensions[k]);
+                report_add(&kept, " %s%s%s", below, file->name, extensions[k]);
         }
     if (kept.n || kept.failed)
         return TALLY_FAIL(
@@ -302,9 +306,10 @@ static tally_status write_folder(const plot_files *files)
             "replaced, so remove them or name another folder:%s",
             files->path, tally_strbuf_text(&kept).at);
     fprintf(stderr,
-            "The plots are in %s (%zu file%s); --plots %s%s writes only that plot\n",
-            files->path, written, tally_text_plural(written), files->at->name,
-            extensions[!is_wanted(files, PLOT_SVG)]);
+            "The plots are in %s (%zu file%s%s); --plots %s%s writes only that plot\n",
+            files->path, written, tally_text_plural(written),
+            files->at[files->count - 1].is_detail ? ", and more in details/" : "",
+            files->at->name, extensions[!is_wanted(files, PLOT_SVG)]);
     return TALLY_OK;
 }
 

@@ -8,7 +8,8 @@
 typedef enum plot_format { PLOT_SVG, PLOT_CSV, PLOT_FORMATS } plot_format;
 
 typedef struct plot_file {
-    char name[96];                       /* without an extension */
+    char name[96]; /* without an extension */
+    bool is_detail;
     tally_strbuf contents[PLOT_FORMATS]; /* NAME-range has no SVG */
 } plot_file;
 
@@ -16,6 +17,7 @@ typedef struct plot_file {
 typedef struct plot_files {
     const char *path;   /* a folder, FILE.svg, FILE.csv, or "-" for standard output */
     const char *format; /* "svg" or "csv"; NULL: by the path, and both in a folder */
+    bool adds_details;  /* in a folder, the next plots go to its subfolder "details" */
     plot_file *at;
     size_t count, capacity;
 } plot_files;

@@ -378,7 +378,8 @@ static void tabulate(plot_figure *to, const plot_chart *c, bool of_means)
     const char end = c->z_column || of_means ? ',' : '\n';
 
     for (const plot_series *s = c->series; s < c->series + c->count; s++) {
-        if (!s->name || !s->count || (of_means ? s->is_hidden : s->is_summary))
+        if (!s->name || !s->count ||
+            (of_means ? s->is_hidden && !s->is_summary : s->is_summary))
             continue;
         if (!has_header) {
             plot_csv_text(to, of_means ? "series" : c->name_column, ',');

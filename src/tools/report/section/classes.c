@@ -34,7 +34,7 @@ static void begin(report_page *p, size_t k, const char *what, size_t count,
                   const char *const *heads)
 {
     sheet_table_begin(&p->sheet, p->count > 1,
-                      report_format(p, "%s of %s", what, p->label[k]), count, heads);
+                      report_format(p, "%s of %s", what, p->name[k]), count, heads);
 }
 
 static void write_confusion(report_page *p, size_t k, size_t n)

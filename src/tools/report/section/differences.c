@@ -48,14 +48,14 @@ void report_write_differences(report_page *p)
     if (!count) return;
     const size_t columns = across ? p->count : count;
 
-    memcpy(heads + 1, across ? p->label : labels, columns * sizeof *heads);
+    memcpy(heads + 1, across ? p->name : labels, columns * sizeof *heads);
     sheet_part(&p->sheet, "Differences");
     sheet_table_begin(
         &p->sheet, false,
         "Options that differ between the runs (shared settings are omitted; an empty cell was not used)",
         1 + columns, heads);
     for (size_t row = 0; row < (across ? count : p->count); row++) {
-        sheet_words(&p->sheet, across ? labels[row] : p->label[row]);
+        sheet_words(&p->sheet, across ? labels[row] : p->name[row]);
         for (size_t i = 0; i < columns; i++) {
             name = names[across ? row : i];
             sheet_words(&p->sheet,

@@ -47,7 +47,7 @@ tally_status report_write_hosts(report_page *p)
     for (size_t k = 0; k < p->count; k++) {
         json_auto_t *history = read_history(&p->runs[k]);
 
-        if (history) write_events(p, json_object_get(history, "events"), p->label[k]);
+        if (history) write_events(p, json_object_get(history, "events"), p->name[k]);
     }
     return TALLY_OK;
 }

@@ -64,7 +64,7 @@ static tally_status write_part(report_page *p, const indexed *of)
             const report_entry *e = &p->runs[k].entries[i];
 
             if (strcmp(e->name, of->metric) != 0) continue;
-            sheet_words(s, p->label[k]);
+            sheet_words(s, p->name[k]);
             sheet_number(s, (double)e->index);
             sheet_number(s, e->value);
         }

@@ -20,7 +20,7 @@ static void write_metrics(report_page *p)
     const char *heads[REPORT_RUNS_MOST + 1] = {"metric"};
 
     for (size_t k = 0; k < p->count; k++)
-        heads[k + 1] = report_format(p, "#%s", p->label[k]);
+        heads[k + 1] = report_format(p, "#%s", p->name[k]);
     sheet_table_begin(&p->sheet, false, "Last value of each probe metric", p->count + 1,
                       heads);
     for (size_t i = 0; i < p->metric_count; i++) {

@@ -65,6 +65,6 @@ tally_status report_write_quantization(report_page *p)
         "values below and above the range of the format.");
     for (size_t k = 0; k < p->count; k++)
         if (has_quantization(&p->runs[k]))
-            write_run(&p->sheet, &p->runs[k], p->label[k]);
+            write_run(&p->sheet, &p->runs[k], p->name[k]);
     return TALLY_OK;
 }

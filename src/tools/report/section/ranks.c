@@ -200,7 +200,7 @@ tally_status report_write_ranks(report_page *p)
     }
     sheet_tables_begin(&p->sheet);
     for (size_t k = 0; k < p->count; k++)
-        if (ranks_of(&p->runs[k]) > 1) write_ranks(p, &p->runs[k], p->label[k]);
+        if (ranks_of(&p->runs[k]) > 1) write_ranks(p, &p->runs[k], p->name[k]);
     sheet_tables_end(&p->sheet);
     return TALLY_OK;
 }

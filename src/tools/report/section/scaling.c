@@ -72,6 +72,8 @@ static report_set comparable_to(const scaling *s, size_t k)
             report_given_agrees(a, b, "comm", false) &&
             report_given_agrees(a, b, "comm.clock", false) &&
             report_given_agrees(a, b, "threads", false) &&
+            report_given_agrees(a, b, REPORT_RECORDED "model", false) &&
+            report_given_agrees(a, b, REPORT_RECORDED "data", false) &&
             strcmp(report_run_option(a, "data"), report_run_option(b, "data")) == 0;
 
         for (size_t f = 0; f < sizeof facts / sizeof *facts; f++)
@@ -170,7 +172,7 @@ static double speedup_of(const scaling *s, const report_line *of, size_t k,
         sum += by_time ? 1 / report_run_last(&runs[report_first(rest)], "train/seconds")
                        : s->speed[report_first(rest)];
     return (by_time ? 1 / report_run_last(&runs[k], "train/seconds") : s->speed[k]) /
-           (sum / __builtin_popcountll(of->base)) *
+           (sum / report_count(of->base)) *
            (efficiency ? s->ranks[first] / s->ranks[k] : 1);
 }
 
@@ -243,7 +245,7 @@ static void write_run(report_sheet *to, const scaling *s, const report_line *of,
     const report_run *r = &s->page->runs[k];
     const double on_node_0 = report_run_number(r, "ranks_on_node_0");
 
-    sheet_words(to, s->page->label[k]);
+    sheet_words(to, s->page->name[k]);
     sheet_words(to, of->name);
     sheet_number(to, s->ranks[k]);
     sheet_number_if(to, on_node_0 > 0, ceil(s->ranks[k] / on_node_0));

@@ -32,5 +32,5 @@ void report_write_stages(report_page *p)
     if (report_has_entries(p, busy)) sheet_part(&p->sheet, "Pipeline");
     for (size_t k = 0; k < p->count; k++)
         if (report_run_has_entries(&p->runs[k], busy))
-            write_stages(p, &p->runs[k], p->label[k]);
+            write_stages(p, &p->runs[k], p->name[k]);
 }

@@ -170,7 +170,7 @@ static void write_table(report_page *p)
 
     sheet_table_begin(&p->sheet, false, "Results", sizeof heads / sizeof *heads, heads);
     for (size_t k = 0; k < p->count; k++)
-        write_run(p, &p->runs[k], p->label[k]);
+        write_run(p, &p->runs[k], p->name[k]);
     sheet_table_end(&p->sheet);
 }
 
@@ -213,7 +213,7 @@ static void write_methods(report_page *p)
     for (size_t k = 0; k < p->count; k++) {
         const char *attack = report_attack(&p->runs[k]);
 
-        sheet_words(&p->sheet, p->label[k]);
+        sheet_words(&p->sheet, p->name[k]);
         sheet_words(&p->sheet,
                     report_format(p, "%s%s%s", describe_method(&p->runs[k], text),
                                   *attack ? "; attack " : "", attack));
@@ -243,7 +243,7 @@ static void say_simulated(report_page *p, size_t k)
         sheet_say(
             &p->sheet,
             "Simulated times (%s%s) come from a virtual clock. A message takes %s.",
-            p->label[k], p->count > 1 ? " and runs on the same network" : "", network);
+            p->name[k], p->count > 1 ? " and runs on the same network" : "", network);
 }
 
 /* The loss of the step that failed is the last that a run says. */
@@ -261,22 +261,22 @@ static void say_unfinished(report_page *p, size_t k)
         sheet_say(&p->sheet,
                   "%s: the last line of its metrics is cut off and was ignored; the "
                   "run is in progress or was killed.",
-                  p->label[k]);
+                  p->name[k]);
     else if (!report_has_ended(r) && has_diverged(r))
         sheet_say(&p->sheet, "%s diverged: its loss was not finite in step %llu.",
-                  p->label[k], (unsigned long long)report_run_steps(r));
+                  p->name[k], (unsigned long long)report_run_steps(r));
     else if (!report_has_ended(r))
         sheet_say(&p->sheet,
                   "%s has not finished: it is still running, was stopped, or failed.",
-                  p->label[k]);
+                  p->name[k]);
     if (report_run_last(r, "exchange/bytes_sent") > r->counted_own_bytes)
         sheet_say(
             &p->sheet,
             "%s has not logged the bytes of all ranks for all steps, so they are estimated from those of rank 0.",
-            p->label[k]);
+            p->name[k]);
     if (!report_has_ended(r) && r->saved_step)
         sheet_say(&p->sheet, "The newest checkpoint of %s is that of step %llu.",
-                  p->label[k], (unsigned long long)r->saved_step);
+                  p->name[k], (unsigned long long)r->saved_step);
 }
 
 tally_status report_write_summary(report_page *p)

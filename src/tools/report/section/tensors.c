@@ -175,13 +175,13 @@ tally_status report_write_tensors(report_page *p)
               "proportion to tensor size. Traffic per pair of ranks is not recorded.");
     for (size_t k = 0; k < p->count; k++)
         if (*p->runs[k].note)
-            sheet_say(s, "%s has no tensors: %s.", p->label[k], p->runs[k].note);
+            sheet_say(s, "%s has no tensors: %s.", p->name[k], p->runs[k].note);
     TALLY_TRY(draw(p));
     sheet_tables_begin(s);
     for (size_t k = 0; k < p->count; k++) {
         if (!p->runs[k].tensor_count) continue;
-        if (has_bytes(&p->runs[k])) write_ledger(p, &p->runs[k], p->label[k]);
-        write_shares(p, &p->runs[k], p->label[k]);
+        if (has_bytes(&p->runs[k])) write_ledger(p, &p->runs[k], p->name[k]);
+        write_shares(p, &p->runs[k], p->name[k]);
     }
     sheet_tables_end(s);
     return TALLY_OK;

@@ -109,7 +109,7 @@ static void write_runs(report_page *p)
     for (size_t k = 0; k < p->count; k++) {
         const report_run *r = &p->runs[k];
 
-        sheet_words(&p->sheet, p->label[k]);
+        sheet_words(&p->sheet, p->name[k]);
         sheet_number(&p->sheet, report_run_last(r, "train/seconds"));
         for (size_t i = 0; i < n; i++) {
             double seconds;
@@ -197,7 +197,7 @@ static tally_status write_stragglers(report_page *p)
                               heads);
         begun = true;
         omitted &= ~report_only(k);
-        sheet_words(&p->sheet, p->label[k]);
+        sheet_words(&p->sheet, p->name[k]);
         sheet_number(&p->sheet, (double)e.ranks);
         sheet_number(&p->sheet, e.median);
         sheet_number(&p->sheet, e.longest);

@@ -62,11 +62,11 @@ static const char *normalize(report_page *p, const char *name, const char *value
                : value;
 }
 
-/* words: NULL for "--name value". */
-static void add(report_page *p, report_run *r, const char *name, const char *value,
-                const char *words)
+void report_give(report_page *p, report_run *r, const char *name, const char *value,
+                 const char *words)
 {
-    set(p, r->given, name, normalize(p, name, value));
+    set(p, r->given, name,
+        report_is_recorded(name) ? value : normalize(p, name, value));
     set(p, r->words, name,
         words ? words : report_format(p, "%s %s", report_flag(p, name), value));
 }
@@ -82,23 +82,24 @@ static void add_network(report_page *p, report_run *r)
         *tcp == '0' || strcmp(report_run_key(r, "comm.tcp_byte"), "0") == 0;
 
     if (strtod(tally_json_text_at(r->given, "ranks"), NULL) >= ranks)
-        add(p, r, "ranks", "all", "(all ranks)");
+        report_give(p, r, "ranks", "all", "(all ranks)");
     if (!report_is_simulated(r)) {
-        add(p, r, "hosts", report_format(p, "%d", ranks),
-            report_format(p, "-n %d", ranks));
-        add(p, r, "comm", "real", "(not simulated)");
+        report_give(p, r, "hosts", report_format(p, "%d", ranks),
+                    report_format(p, "-n %d", ranks));
+        report_give(p, r, "comm", "real", "(not simulated)");
         return;
     }
-    add(p, r, "hosts", report_format(p, "%g", ranks / node), NULL);
-    add(p, r, "ranks-per-host", report_format(p, "%g", node), node > 1 ? NULL : "");
-    add(p, r, "link",
-        report_format(p, "%g%s,%g%s%s", mbit < 999.9 ? mbit : mbit / 1000,
-                      mbit < 999.9 ? "mbit" : "gbit", us < 999.9 ? us : us / 1000,
-                      us < 999.9 ? "us" : "ms",
-                      is_rdma ? ",rdma"
-                      : *tcp  ? ",tcp"
-                              : ""),
-        NULL);
+    report_give(p, r, "hosts", report_format(p, "%g", ranks / node), NULL);
+    report_give(p, r, "ranks-per-host", report_format(p, "%g", node),
+                node > 1 ? NULL : "");
+    report_give(p, r, "link",
+                report_format(p, "%g%s,%g%s%s", mbit < 999.9 ? mbit : mbit / 1000,
+                              mbit < 999.9 ? "mbit" : "gbit",
+                              us < 999.9 ? us : us / 1000, us < 999.9 ? "us" : "ms",
+                              is_rdma ? ",rdma"
+                              : *tcp  ? ",tcp"
+                                      : ""),
+                NULL);
 }
 
 void report_read_given(report_page *p, report_run *r)
@@ -110,22 +111,25 @@ void report_read_given(report_page *p, report_run *r)
     r->stored = split(p, r->used);
     r->given = json_object();
     r->words = json_object();
-    add(p, r, "strategy", "allreduce", "");
+    report_give(p, r, "strategy", "allreduce", "");
     json_object_foreach(typed, name, value)
     {
         if (json_object_get(flags, name)) /* its keys follow */
             words = report_format(p, "%s %s", report_flag(p, name),
                                   tally_json_text_at(flags, name));
-        if (!tally_config_field_is_of(name, ignored) && !strstr(name, ".seed"))
-            add(p, r, name, json_string_value(value), words);
+        if (!tally_config_field_is_of(name, ignored) &&
+            (!strstr(name, ".seed") || tally_config_field_is_of(name, "data")))
+            report_give(p, r, name, json_string_value(value), words);
     }
     add_network(p, r);
     json_object_foreach(r->stored, name, value)
     {
         if (strncmp(name, "comm.", 5) == 0 &&
             !tally_config_field_is_of(name + 5, "ranks node alpha beta seed"))
-            add(p, r, name, json_string_value(value), NULL);
+            report_give(p, r, name, json_string_value(value), NULL);
     }
+    report_read_recorded(p, r);
+    if (r->title) set(p, r->given, REPORT_TITLE, r->title);
 }
 
 static bool differs(const report_run *a, const report_run *b, const char *name)
@@ -154,6 +158,8 @@ bool report_given_agrees(const report_run *a, const report_run *b, const char *n
     char option[TALLY_LABEL_MOST];
 
     if (counts_derived || !differs(a, b, name)) return !differs(a, b, name);
+    if (strcmp(name, REPORT_TITLE) == 0) return false;
+    if (report_is_recorded(name)) return report_recorded_is_derived(a, b, name);
     if (is_derived(a, b, name)) return true;
     if (json_object_get(a->manifest, "flags") && json_object_get(b->manifest, "flags"))
         return false;

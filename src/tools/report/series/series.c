@@ -55,25 +55,41 @@ report_set report_runs_like(const report_page *p, size_t k, const char *except)
     return like;
 }
 
+/* A user's name stands for all that its runs share. */
+static bool needs_words(const report_page *p, const report_run *r, const char *name)
+{
+    if (!r->title)
+        return json_object_get(p->varied, name) ||
+               (strcmp(name, "attack") == 0 && *report_attack(r) && !*p->shared_attack);
+    for (const report_run *other = p->runs; other < p->runs + p->count; other++)
+        if (report_given_agrees(r, other, REPORT_TITLE, false) &&
+            !report_given_agrees(r, other, name, false))
+            return true;
+    return false;
+}
+
 const char *report_words_of(report_page *p, size_t k, const char *except)
 {
     const report_run *r = &p->runs[k];
-    const char *text = "", *last = "", *name;
+    const char *text = r->title ? r->title : "", *last = "", *name;
     json_t *value;
 
     json_object_foreach(r->words, name, value)
     {
         const char *words = json_string_value(value);
-        const bool is_attack =
-            strcmp(name, "attack") == 0 && *report_attack(r) && !*p->shared_attack;
 
-        if (!(is_attack || json_object_get(p->varied, name)) || !*words ||
-            is_excepted(name, except) || strcmp(words, last) == 0)
+        if (!needs_words(p, r, name) || !*words || is_excepted(name, except) ||
+            strcmp(words, last) == 0)
             continue;
         if (strcmp(words, tally_json_text_at(r->words, except)) == 0) /* in one spec */
             words = report_format(p, "%s %s", report_flag(p, name),
                                   tally_json_text_at(r->given, name));
-        text = report_format(p, "%s%s%s", text, *text ? " " : "", last = words);
+        last = words;
+        if (!*text && report_is_recorded(name)) text = report_method(p, r);
+        if (*words == '-' && tally_config_field_is_of(name, "strategy codec") &&
+            (!strchr(name, '.') || strchr(words, ':')))
+            words = strchr(words, ' ') + 1; /* a method needs no flag */
+        text = report_format(p, "%s%s%s", text, *text ? " " : "", words);
     }
     return text;
 }
@@ -94,27 +110,44 @@ const char *report_omitted(report_page *p, report_set runs, const char *reason)
     return *text ? report_format(p, "Omitted (%s): %s. ", reason, text) : "";
 }
 
-/* A single run also has its name, which the tables show. */
+/* What stands for a series whose options are all defaults. */
+static const char *name_default(report_page *p, size_t k)
+{
+    return json_object_get(p->varied, "attack") ? "no attack"
+                                                : report_method(p, &p->runs[k]);
+}
+
+/* A single run also has its name, which the tables show, unless hosts tell it apart or the name is a path. */
+const char *report_name_without_hosts(report_page *p, size_t k)
+{
+    const bool is_described =
+        p->runs[k].title || (p->are_related && json_object_size(p->varied));
+    const int others = report_count(p->series[k]) - 1;
+    const char *words = is_described ? report_words_of(p, k, "hosts") : "";
+
+    if (is_described && (others || p->runs[k].title || strchr(p->name[k], '/') ||
+                         json_object_get(p->varied, "hosts")))
+        return *words ? words : name_default(p, k);
+    if (others) return report_format(p, "%s and %d more", p->name[k], others);
+    if (!*words) return p->name[k];
+    return strstr(words, p->name[k]) ? words
+                                     : report_format(p, "%s: %s", p->name[k], words);
+}
+
 static const char *name_series(report_page *p, size_t k)
 {
-    const char *words = p->are_related ? report_words_of(p, k, "") : "";
-    const int others = __builtin_popcountll(p->series[k]) - 1;
+    const report_run *r = &p->runs[k];
+    const char *name = report_name_without_hosts(p, k),
+               *hosts = tally_json_text_at(r->given, "hosts");
 
-    if (!*words && others && p->are_related && json_object_size(p->varied))
-        return json_object_get(p->varied, "attack") ? "no attack" : "default options";
-    if (!*words)
-        return others ? report_format(p, "%s and %d more", p->name[k], others)
-                      : p->name[k];
-    return others || strstr(words, p->name[k])
-               ? words
-               : report_format(p, "%s: %s", p->name[k], words);
+    if (!(p->are_related || r->title) || !needs_words(p, r, "hosts")) return name;
+    return report_format(p, "%s, %s %s%s", name, hosts,
+                         report_is_simulated(r) ? "host" : "rank",
+                         strcmp(hosts, "1") == 0 ? "" : "s");
 }
 
 void report_find_series(report_page *p)
 {
-    report_set rest = report_all(p);
-    report_line series[REPORT_RUNS_MOST];
-    size_t count = 0;
     const char *name;
     json_t *value;
 
@@ -130,24 +163,25 @@ void report_find_series(report_page *p)
     for (report_run *a = p->runs; a < p->runs + p->count; a++)
         json_object_foreach(a->given, name, value)
         {
-            for (report_run *b = p->runs; b < p->runs + p->count; b++)
+            for (report_run *b = p->runs;
+                 b < p->runs + p->count && !json_object_get(p->varied, name); b++)
                 if (!report_given_agrees(a, b, name, false))
                     p->memory.failed |=
                         json_object_set_nocheck(p->varied, name, value) != 0;
         }
     p->are_related = json_object_size(p->varied) <= MAX_LEGEND_OPTIONS;
-    for (; rest; rest &= ~series[count++].runs)
-        series[count] =
-            (report_line){rest & report_runs_like(p, report_first(rest), ""),
-                          .typical = report_first(rest)};
-    report_choose_styles(p, series, count);
-    for (const report_line *s = series; s < series + count; s++)
-        for (rest = s->runs; rest; rest &= rest - 1) {
+    for (report_set left = report_all(p); left;) {
+        const size_t first = report_first(left);
+        const report_set runs = left & report_runs_like(p, first, "");
+
+        for (report_set rest = runs; rest; rest &= rest - 1) {
             const size_t k = report_first(rest);
 
-            p->series[k] = s->runs;
-            p->style[k] = s->style;
-            p->series_name[k] = name_series(p, s->typical);
-            p->legend[k] = report_with_used_ranks(p, s->typical, p->series_name[k]);
+            p->series[k] = runs;
+            p->series_name[k] = name_series(p, first);
+            p->legend[k] = report_with_used_ranks(p, first, p->series_name[k]);
         }
+        left &= ~runs;
+    }
+    report_find_sweeps(p);
 }

@@ -1,4 +1,4 @@
-/* sweep.c — the final quality, time and bytes against the option that the runs vary.
+/* sweep.c — the option that the runs vary, and their lines in plots against it.
  *
  * Runs that differ only in that option form a line.  Of several options, the hosts are preferred, then a
  * number, and then the one with the fewest lines. */
@@ -11,6 +11,8 @@
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
+
+enum { MAX_CURVES = 8 };
 
 void report_summarize(report_page *p, report_set runs, const double *by,
                       const double *x, const double *y, plot_series *s)
@@ -151,24 +153,35 @@ static void find_lines(const report_page *p, report_sweep *s, bool joins)
         s->score = REPORT_RUNS_MOST * (1U + s->is_numeric + is_hosts) - s->line_count;
 }
 
+static bool is_in_line(const report_sweep *s, size_t k)
+{
+    for (size_t i = 0; i < s->line_count; i++)
+        if (s->lines[i].runs >> k & 1) return true;
+    return false;
+}
+
 static const char *name_line(report_page *p, const report_sweep *s, size_t i)
 {
     const size_t k = s->lines[i].typical;
     const bool is_joined = s->lines[i].runs & ~report_runs_like(p, k, s->option);
     const char *except = is_joined ? SCALED_OPTIONS : s->option,
-               *words = p->are_related ? report_words_of(p, k, except) : p->label[k];
+               *words = p->are_related || p->runs[k].title
+                            ? report_words_of(p, k, except)
+                            : p->name[k];
 
     if (is_joined)
         return report_format(p, "%s (hyperparameters vary)",
                              *words ? words : report_method(p, &p->runs[k]));
+    if (p->runs[k].title && !(i >= s->line_count && is_in_line(s, k))) return words;
     if (i >= s->line_count && !isnan(s->x[k]))
         return report_format(p, "one host%s%s", *words ? ", " : "", words);
     if (*words) return words;
     if (i >= s->line_count) return report_format(p, "no %s", report_flag(p, s->option));
-    return s->is_numeric ? report_method(p, &p->runs[k]) : "all runs";
+    return report_method(p, &p->runs[k]);
 }
 
-report_sweep report_sweep_of(report_page *p, const char *option, bool joins)
+/* joins: runs whose batch size or learning rate changes with the hosts form one line. */
+static report_sweep sweep_of(report_page *p, const char *option, bool joins)
 {
     report_sweep s = {option, .is_numeric = true};
 
@@ -177,146 +190,59 @@ report_sweep report_sweep_of(report_page *p, const char *option, bool joins)
     for (size_t k = 0; k < p->count && !s.is_numeric; k++)
         s.x[k] = category_of(p, &s, &p->runs[k]);
     find_lines(p, &s, joins);
-    report_choose_styles(p, s.lines, s.count);
     for (size_t i = 0; i < s.count; i++)
         s.lines[i].name = name_line(p, &s, i);
     return s;
 }
 
-/* ---- plots ---- */
-
-typedef struct measure {
-    const char *name;
-    plot_axis axis;
-    double value[REPORT_RUNS_MOST]; /* of each run, or NAN */
-    report_set missing;
-} measure;
-
-static measure measure_of(const report_page *p, const char *name, const char *metric,
-                          plot_axis axis)
+/* Without a number to connect them, each series is a point. */
+static void use_series(const report_page *p, report_sweep *s)
 {
-    measure m = {name, axis};
-
-    for (size_t k = 0; k < p->count; k++) {
-        const report_run *r = &p->runs[k];
-
-        m.value[k] =
-            report_has_ended(r) ? plot_value(report_run_last(r, metric)) : (double)NAN;
-        if (isnan(m.value[k])) m.missing |= report_only(k);
-    }
-    return m;
+    s->is_numeric = false;
+    s->count = 0;
+    for (size_t k = 0; k < p->count; k++)
+        if (report_first(p->series[k]) == k)
+            s->lines[s->count++] =
+                (report_line){p->series[k], .typical = k, .name = p->series_name[k]};
+    s->line_count = s->count;
 }
 
-static measure quality_of(const report_page *p)
+/* The runs of each line that have less than its most hosts, if there are too many curves to tell apart. */
+static report_set find_hidden(const report_page *p, const report_sweep *s)
 {
-    static const char *const metrics[][3] = {
-        {"test/accuracy",     "accuracy", "test accuracy"      },
-        {"validate/accuracy", "accuracy", "validation accuracy"},
-        {"test/loss",         "loss",     "test loss"          },
-        {"policy/return",     "return",   "return"             },
-        {"train/loss",        "loss",     "training loss"      },
-    };
-    size_t i = 0;
-
-    while (i + 1 < sizeof metrics / sizeof *metrics &&
-           !report_has_metric(p, metrics[i][0]))
-        i++;
-    return measure_of(p, metrics[i][1], metrics[i][0],
-                      (plot_axis){metrics[i][2], metrics[i][1],
-                                  i < 2 ? PLOT_SHARE : PLOT_NUMBER,
-                                  .may_be_logarithmic = i >= 2});
-}
-
-static measure option_of(report_page *p, const report_sweep *s)
-{
-    const bool is_hosts = strcmp(s->option, "hosts") == 0;
-    const char *flag = report_flag(p, s->option);
-    const char *word = strcmp(s->option, "attack.ranks") == 0      ? "attackers"
-                       : is_hosts && !report_is_simulated(p->runs) ? "ranks"
-                                                                   : NULL;
-    measure m = {word ? word : flag + strspn(flag, "-")};
-    plot_series values = {0};
-
-    memcpy(m.value, s->x, sizeof m.value);
-    report_summarize(p, report_all(p), s->x, s->x, s->x, &values);
-    m.axis = (plot_axis){
-        word || is_hosts ? m.name : flag,    m.name,
-        .is_logarithmic = is_hosts,          .may_be_logarithmic = s->is_numeric,
-        .category_count = s->category_count, .categories = s->categories,
-        .tick_count = values.count,          .ticks = values.x};
-    return m;
-}
-
-static tally_status draw(report_page *p, const report_sweep *s, const measure *x,
-                         const measure *y)
-{
-    plot_series series[2 * REPORT_RUNS_MOST];
-    const double zeros[REPORT_RUNS_MOST] = {0};
-    plot_chart c = {.name_column = "series",
-                    x->axis,
-                    y->axis,
-                    s->count,
-                    series,
-                    .has_range_columns = true};
-    bool has_idle = false;
+    report_set shown = 0;
+    size_t series = 0;
 
     for (size_t k = 0; k < p->count; k++)
-        has_idle |= *p->used_ranks[k] != '\0';
-    for (size_t i = 0; i < c.count; i++) {
-        const report_line *line = &s->lines[i];
-        const bool is_line = i < s->line_count;
+        series += report_first(p->series[k]) == k;
+    if (series <= MAX_CURVES || !s->is_numeric || strcmp(s->option, "hosts") != 0 ||
+        s->line_count < 2)
+        return 0;
+    for (const report_line *line = s->lines; line < s->lines + s->count; line++) {
+        size_t most = line->typical;
 
-        series[i] = (plot_series){line->name, line->name, .style = line->style};
-        series[i].is_level = !is_line && x->axis.ticks;
-        series[i].style.stroke = series[i].is_level         ? PLOT_DASHED
-                                 : is_line && s->is_numeric ? PLOT_LINE_POINTS
-                                                            : PLOT_POINTS;
-        if (series[i].is_level) series[i].style.marker = 0;
-        report_summarize(p, line->runs, is_line ? s->x : zeros, x->value, y->value,
-                         &series[i]);
+        for (report_set rest = line->runs; rest; rest &= rest - 1)
+            if (s->x[report_first(rest)] > s->x[most]) most = report_first(rest);
+        shown |= p->series[most];
     }
-    c.caption.name = report_format(p, "final %s %s", y->name, x->name);
-    c.caption.title = report_format(p, "Final %s against %s", y->name, x->name);
-    c.caption.note = report_format(
-        p, "%s%s%s%s",
-        x->axis.ticks ? ""
-                      : report_format(p, "Each point is a value of %s. ",
-                                      report_flag(p, s->option)),
-        report_omitted(p, y->missing, "unfinished, or without this value"),
-        has_idle ? "Some runs left ranks idle. " : "",
-        y->axis.unit == PLOT_BYTES || x->axis.unit == PLOT_BYTES ? REPORT_TRAFFIC_NOTE
-                                                                 : "");
-    return report_draw_chart(p, &c);
+    return report_all(p) & ~shown;
 }
 
-tally_status report_draw_sweep(report_page *p)
+void report_find_sweeps(report_page *p)
 {
-    report_sweep best = {0};
     const char *name;
     json_t *value;
 
-    if (!p->are_related) return TALLY_OK;
     json_object_foreach(p->varied, name, value)
     {
-        const report_sweep s = report_sweep_of(p, name, false);
+        if (!p->are_related || report_is_recorded(name)) continue;
+        const report_sweep s = sweep_of(p, name, false);
 
-        if (s.score > best.score) best = s;
+        if (s.score > p->sweep.score) p->sweep = s;
     }
-    if (!best.score) return TALLY_OK;
-    const measure option = option_of(p, &best), quality = quality_of(p);
-    const measure time =
-        measure_of(p, "time", "train/seconds",
-                   (plot_axis){report_time_label(p, "training time (s)"), "seconds",
-                               .may_be_logarithmic = true, .includes_zero = true});
-    const measure bytes = measure_of(p, "bytes", REPORT_ALL_BYTES,
-                                     (plot_axis){"total gradient bytes", "bytes",
-                                                 PLOT_BYTES, .is_logarithmic = true});
-
-    sheet_pictures_begin(&p->sheet);
-    TALLY_TRY(draw(p, &best, &option, &quality));
-    TALLY_TRY(draw(p, &best, &option, &time));
-    TALLY_TRY(draw(p, &best, &option, &bytes));
-    if (best.is_numeric) TALLY_TRY(draw(p, &best, &bytes, &quality));
-    sheet_pictures_end(&p->sheet);
-    return TALLY_OK;
+    if (!p->sweep.is_numeric) use_series(p, &p->sweep);
+    p->hidden = find_hidden(p, &p->sweep);
+    p->by_ranks = sweep_of(
+        p, json_object_get(p->varied, "hosts") ? "hosts" : "ranks-per-host", true);
+    report_choose_styles(p);
 }

@@ -1,0 +1,124 @@
+/* recorded.c — what tells runs apart although their command lines are equal: an edited model, data file or
+ * plug-in, other hosts, another release.
+ *
+ * Each fact is kept among the given options, under a name that begins with REPORT_RECORDED. */
+
+#include "data/json.h"
+#include "plan/request/names.h"
+#include "tools/report/page.h"
+#include "tools/report/series/series.h"
+
+#include <inttypes.h>
+#include <math.h>
+#include <string.h>
+#include <xxhash.h>
+
+/* The options from which a difference follows, so that a legend need not name it.  For other facts, any does. */
+static const char *const causes[][2] = {
+    {"model",   "model data adapter start task pipeline freeze game environment"},
+    {"data",    "model data adapter start task shards validate"                 },
+    {"machine", ""                                                              },
+};
+
+static void add(report_page *p, report_run *r, const char *name, const char *value,
+                const char *words)
+{
+    if (*value)
+        report_give(p, r, report_format(p, REPORT_RECORDED "%s", name), value,
+                    report_format(p, "(%s)", words));
+}
+
+static void add_checksum(report_page *p, report_run *r, const char *name,
+                         const char *text)
+{
+    const char *sum = report_format(p, "%016" PRIx64, XXH3_64bits(text, strlen(text)));
+
+    add(p, r, name, text, report_format(p, "%s %.6s", name, sum));
+}
+
+static void add_text(report_page *p, report_run *r, const char *key)
+{
+    const char *text = tally_json_text_at(r->manifest, key);
+
+    add(p, r, key, text, text);
+}
+
+void report_read_recorded(report_page *p, report_run *r)
+{
+    const json_t *plugins = json_object_get(r->manifest, "plugins");
+    const double initial = report_run_last(r, "initial/loss");
+    const char *sums = "none", *method = report_method(p, r),
+               *on_host =
+                   report_format(p, "%g", report_run_number(r, "ranks_on_node_0"));
+
+    for (size_t i = 0; i < json_array_size(plugins); i++)
+        sums = report_format(p, "%s %s", sums,
+                             tally_json_text_at(json_array_get(plugins, i), "xxh3"));
+    add_checksum(p, r, "plug-ins", sums);
+    add_checksum(p, r, "model",
+                 report_format(p, "%s%s%s", report_run_option(r, "model"),
+                               report_run_option(r, "base_hash"),
+                               tally_json_text_at(r->manifest, "layout")));
+    add(p, r, "data", r->data_hash, report_format(p, "data %.6s", r->data_hash));
+    add(p, r, "method", report_format(p, "%s %d", method, report_run_ranks(r)), method);
+    if (isfinite(initial))
+        add(p, r, "initial", report_format(p, "%.4g", initial),
+            report_format(p, "initial loss %.4g", initial));
+    add_text(p, r, "version");
+    add_text(p, r, "precision");
+    if (strcmp(report_run_key(r, "comm.clock"), "flops") != 0)
+        add_text(p, r, "machine");
+    if (report_is_simulated(r)) return;
+    add_text(p, r, "transport");
+    add(p, r, "placement", on_host,
+        report_has_one_node(r) ? "on one host"
+                               : report_format(p, "%s per host", on_host));
+}
+
+/* options: a list; NULL: any. */
+static bool was_given_otherwise(const report_run *a, const report_run *b,
+                                const char *options)
+{
+    const char *name;
+    json_t *value;
+
+    json_object_foreach(a->given, name, value)
+    {
+        if (!report_is_recorded(name) &&
+            (!options || tally_config_field_is_of(name, options)) &&
+            !json_equal(value, json_object_get(b->given, name)) &&
+            !report_given_agrees(a, b, name, false))
+            return true;
+    }
+    return false;
+}
+
+/* Whether job b fills hosts of the same size as the smaller job a. */
+static bool extends(const report_run *a, const report_run *b)
+{
+    const int on_host = (int)fmin(report_run_number(b, "ranks_on_node_0"), 1e9);
+
+    return report_given_ranks(a) < report_given_ranks(b) && report_has_one_node(a) &&
+           report_given_ranks(a) <= on_host;
+}
+
+bool report_recorded_is_derived(const report_run *a, const report_run *b,
+                                const char *name)
+{
+    const char *options = NULL;
+
+    if (!json_object_get(a->given, name) || !json_object_get(b->given, name))
+        return true; /* it is unknown */
+    name += strlen(REPORT_RECORDED);
+    if (strcmp(name, "placement") == 0) return extends(a, b) || extends(b, a);
+    /* The seed chooses the rows on which the initial weights are evaluated. */
+    if (strcmp(name, "initial") == 0 &&
+        strcmp(report_run_option(a, "seed"), report_run_option(b, "seed")) != 0)
+        return true;
+    if (strcmp(name, "transport") == 0 &&
+        report_has_one_node(a) != report_has_one_node(b))
+        return true;
+    for (size_t i = 0; i < sizeof causes / sizeof *causes; i++)
+        if (strcmp(name, causes[i][0]) == 0) options = causes[i][1];
+    return was_given_otherwise(a, b, options) || was_given_otherwise(b, a, options);
+}
