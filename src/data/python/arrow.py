@@ -283,7 +283,6 @@ class Reader:
                            "declared": keeps_types * (AS_INTEGER if code == INT64 else AS_REAL)}
                           for i in range(widths[name])])
                 continue
-            # image/shards/probe.c looks for the same names.
             is_image = ("bytes" in field_names(kind) and features.get(name, {}).get("_type", "Image") == "Image"
                         or is_binary(kind) and name.lower() in ("image", "img", "jpg", "jpeg", "png", "content"))
             column = {"name": name, "is_image": is_image, "is_index": name in index,

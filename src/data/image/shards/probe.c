@@ -4,18 +4,14 @@
 
 #include "data/image/shards/probe.h"
 
-#include "base/allocation.h"
 #include "base/scalar.h"
 #include "data/blocks/group.h"
 #include "data/blocks/store.h"
 #include "data/image/decode/decode.h"
 #include "data/image/shards/reader.h"
-#include "data/io/file.h"
 #include "data/io/file_name.h"
 #include "data/rows/listing.h"
 
-#include <endian.h>
-#include <string.h>
 #include <sys/stat.h>
 
 enum { SAMPLES = 16, FILES = 2 /* Spark's first part may be empty */ };
@@ -29,33 +25,6 @@ typedef struct probe {
     tally_shard_reader *reader;
     const char *path;
 } probe;
-
-/* Whether the footer of a Parquet file has none of the names by which python/arrow.py recognizes images.
- * Reading it takes far less time than starting Python.  Thrift stores a name after its length. */
-static bool is_parquet_without_images(const char *path, uint64_t bytes)
-{
-    static const char *const names[] = {"\5bytes", "\5image", "\3img",    "\3jpg",
-                                        "\4jpeg",  "\3png",   "\7content"};
-
-    struct {
-        uint32_t length;
-        char magic[4];
-    } end = {0};
-
-    if (bytes > sizeof end) tally_peek(path, bytes - sizeof end, &end, sizeof end);
-    const size_t n = le32toh(end.length);
-
-    if (memcmp(end.magic, "PAR1", 4) != 0 || n > bytes - sizeof end) return false;
-    TALLY_SCOPED char *footer = tally_allocate(n + 1, 1);
-
-    if (!footer || tally_peek(path, bytes - sizeof end - n, footer, n) != n)
-        return false;
-    for (size_t i = 0; i < n; i++)
-        if (footer[i] >= 'A' && footer[i] <= 'Z') footer[i] += 'a' - 'A';
-    for (size_t k = 0; k < sizeof names / sizeof *names; k++)
-        if (memmem(footer, n, names[k], strlen(names[k]))) return false;
-    return true;
-}
 
 /* A tar file of images alone is a packed folder. */
 static tally_status examine(void *context, tally_strbuf *out)
@@ -89,9 +58,7 @@ static bool is_shard(tally_shard_reader *r, const char *path, bool needs_labels)
     TALLY_SCOPED_STRBUF answer = {0};
     tally_unit f;
 
-    if (tally_unit_of_file(&f, path) || !f.bytes ||
-        is_parquet_without_images(path, f.bytes))
-        return false;
+    if (tally_unit_of_file(&f, path) || !f.bytes) return false;
     const tally_data_group *group = tally_group_set(NULL);
     const tally_status status =
         tally_group_once("image probe 1", TALLY_PER_HOST, is_tar ? 0 : f.stamp, examine,
