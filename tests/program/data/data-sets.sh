@@ -72,6 +72,7 @@ for data in shards long.csv short.csv cut.jsonl; do
     [[ $(train $data --label y --quiet --json 2>err | field final_weights_xxh3) == "$weights" ]] || fail $data
     [[ $data == shards ]] || grep -q "warning: skipped 1 unusable row ($data" err || fail "$data: $(cat err)"
 done
+grep -q "(cut.jsonl: line 13: invalid JSON" err || fail "cut.jsonl: $(cat err)"
 for unlabeled in 'x\n1.5' 'x,y\n1.5,-1'; do
     printf '%b\n' "$unlabeled" >shards/test.csv
     expect 0 "left for tally predict: shards/test.csv" train shards --label y
