@@ -31,6 +31,12 @@ static inline float tally_max_magnitude(const tally_real *v, size_t n)
     return tally_bits_float((uint32_t)max);
 }
 
+/* Whether n > 0 values are the same zero.  Returns at the first that differs. */
+static inline bool tally_is_all_zero(const tally_real *v, size_t n)
+{
+    return *v == 0 && memcmp(v, v + 1, (n - 1) * sizeof *v) == 0;
+}
+
 /* The values that a sum includes.  NaN is not negative. */
 typedef enum tally_side {
     TALLY_BOTH_SIDES,

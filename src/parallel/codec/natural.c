@@ -10,6 +10,7 @@
  * Message: 9 bits a value, the 8 of the float's exponent and above them the sign.  An
  * exponent of 255, what infinity and NaN become, is refused on arrival. */
 
+#include "kernels/vector/magnitudes.h"
 #include "parallel/codec/codec.h"
 #include "parallel/codec/pack.h"
 
@@ -48,10 +49,10 @@ static tally_status encode_chunk(const tally_coding *c, size_t at, size_t n)
 {
     const tally_real *v = c->from;
     unsigned char *to = c->to;
-    uint32_t coin[TALLY_CHUNK];
+    uint32_t coin[TALLY_CHUNK] = {0};
     uint16_t code[TALLY_CHUNK];
 
-    tally_codec_coins(c->k, c->piece, at, n, coin);
+    if (!tally_is_all_zero(v + at, n)) tally_codec_coins(c->k, c->piece, at, n, coin);
     codes_of(v + at, coin, n, code);
     tally_pack_codes(code, n, BITS, to + tally_packed_bytes(at, BITS));
     return TALLY_OK;

@@ -130,9 +130,9 @@ static tally_status encode_chunk(const tally_coding *c, size_t at, size_t n)
     float *scale = c->to;
     unsigned char *to = (unsigned char *)(scale + blocks_of(c->k, c->piece.count));
     unsigned char trit[TALLY_CHUNK + WORD];
-    uint32_t coin[TALLY_CHUNK];
+    uint32_t coin[TALLY_CHUNK] = {0};
 
-    tally_codec_coins(c->k, c->piece, at, n, coin);
+    if (!tally_is_all_zero(v + at, n)) tally_codec_coins(c->k, c->piece, at, n, coin);
     for (size_t i = 0, run; i < n; i += run) {
         run = tally_codec_run(at + i, n - i, block);
         toss(v + at + i, coin + i, run, (double)scale[(at + i) / block], trit + i);

@@ -59,3 +59,24 @@ Test(natural, refuses_what_is_not_finite)
 
     expect_fail(pass_back("natural", &bytes, 2, 1), FORMAT, "value 0 is not finite");
 }
+
+/* Runs of zeros draw no coins. */
+Test(natural, zeros_do_not_change_the_rounding_of_other_values)
+{
+    enum { COUNT = 1000, PLACE = 639 };
+
+    static tally_real dense[COUNT], sparse[COUNT], back[2][COUNT];
+    static uint64_t message[PASS_MOST];
+    const char *const specs[] = {"natural", "ternary:block=1000"};
+
+    for (size_t i = 0; i < COUNT; i++)
+        dense[i] = (tally_real)0.7;
+    sparse[PLACE] = dense[PLACE];
+    sparse[0] = dense[0] = 1;
+    for (uint64_t step = 0; step < 40; step++) {
+        pass(specs[step % 2], step, dense, COUNT, message, back[0]);
+        pass(specs[step % 2], step, sparse, COUNT, message, back[1]);
+        for (size_t i = 1; i < COUNT; i++)
+            cr_assert(eq(dbl, (double)back[1][i], i == PLACE ? (double)back[0][i] : 0));
+    }
+}
