@@ -134,7 +134,7 @@ static bool store(const tally_real *x, size_t n, tally_stored_type type, void *t
 {
     const float overflow = type == TALLY_STORED_F16    ? 65520
                            : type == TALLY_STORED_BF16 ? 0x1.ffp127f
-                                                       : INFINITY;
+                                                       : (float)INFINITY;
     unsigned finite = 1;
 
     for (size_t i = 0; i < n; i++)
