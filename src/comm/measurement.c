@@ -179,12 +179,34 @@ static tally_status find_racks(tally_comm *c, tally_network *net)
                     : link_find_racks(c, net->link[TALLY_BETWEEN_NODES], &net->racks);
 }
 
+tally_status tally_network_measure_tcp(tally_comm *c, tally_tcp_cost *cost)
+{
+    if (c->nodes < 2 || c->ops->spend ||
+        tally_network_of(c).protocol != TALLY_PROTOCOL_TCP)
+        return TALLY_OK;
+    TALLY_SCOPED_ARENA arena = {0};
+    link_probe p = link_probe_open(c, 0, &arena);
+    const int first = tally_nodes_rank(c->topology, 0, 0),
+              second = tally_nodes_rank(c->topology, 1, 0);
+
+    TALLY_TRY(
+        tally_agree(c, tally_arena_check(&arena, "the messages that measure TCP")));
+    p.peer = first + second - c->rank;
+    if (c->rank == second) TALLY_TRY(link_probe_respond(&p));
+    if (c->rank == first) {
+        TALLY_TRY(link_probe_tcp_cost(&p, cost));
+        TALLY_TRY(link_probe_finish(&p));
+    }
+    return comm_broadcast(c, first, cost, sizeof *cost);
+}
+
 tally_status tally_network_measure_all(tally_comm *c, tally_network *net)
 {
     TALLY_TRY(tally_comm_explore(c));
     TALLY_TRY(tally_network_measure(c));
     *net = tally_network_of(c);
     TALLY_TRY(find_racks(c, net));
+    TALLY_TRY(tally_network_measure_tcp(c, &net->tcp));
     for (int k = 0; k < c->topology->count && !c->ops->spend; k++)
         if (tally_nodes_width(c->topology, k) > 1)
             return link_survey_within_node(c, k, &net->link[TALLY_WITHIN_NODE]);

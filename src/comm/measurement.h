@@ -19,8 +19,12 @@ tally_status tally_network_confirm(tally_comm *c, const tally_link_cost *expecte
 tally_status tally_network_survey(tally_comm *c, link_survey *s);
 
 /* *net <- the result of tally_network_measure, with a measured link within a node in place of the
- * assumed one, and with its racks unless the links are given.  Collective. */
+ * assumed one, with TCP's cost, and with its racks unless the links are given.  Collective. */
 tally_status tally_network_measure_all(tally_comm *c, tally_network *net);
+
+/* *cost <- TCP's cost between the first two nodes, if real ones use it; otherwise it stays as it is.
+ * Collective. */
+tally_status tally_network_measure_tcp(tally_comm *c, tally_tcp_cost *cost);
 
 /* ---- names and messages ---- */
 

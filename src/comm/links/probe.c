@@ -13,12 +13,14 @@
 #include "comm/links/probe.h"
 
 #include "base/scalar.h"
+#include "base/system/clock.h"
 #include "comm/collective/blocking.h"
 #include "comm/comm.h"
 #include "comm/tags.h"
 
 #include <math.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 enum {
     SHORT_BYTES = 8,
@@ -306,6 +308,43 @@ tally_status link_probe_ping_pong(link_probe *p, size_t bytes, double *one_way)
 
     TALLY_TRY(time_ping_pongs(p, bytes, repeats));
     *one_way = one_way_percentile(p, repeats, 50);
+    return TALLY_OK;
+}
+
+/* *seconds <- the least CPU time for sending a message and receiving its echo.  MPI polls while it waits,
+ * so the rank sleeps until the echo has arrived. */
+static tally_status time_echoes(link_probe *p, size_t bytes, double *seconds)
+{
+    double one_way;
+
+    TALLY_TRY(link_probe_ping_pong(p, bytes, &one_way));
+    const double pause = fmin(4 * one_way + 200e-6, 0.9);
+    const burst b = {PING_PONG, (uint32_t)fmin(fmax(0.1 / pause, 4), 100), bytes};
+
+    TALLY_TRY(tally_send(p->comm, p->peer, LINK_PROBE_TAG, &b, sizeof b));
+    TALLY_TRY(tally_receive(p->comm, p->peer, LINK_PROBE_TAG, p->in, 1));
+    *seconds = (double)INFINITY;
+    for (size_t i = 0; i < b.messages; i++) {
+        double spent = -tally_thread_seconds();
+
+        TALLY_TRY(tally_send(p->comm, p->peer, LINK_PROBE_TAG, p->out, bytes));
+        spent += tally_thread_seconds();
+        usleep((useconds_t)(1e6 * pause));
+        spent -= tally_thread_seconds();
+        TALLY_TRY(tally_receive(p->comm, p->peer, LINK_PROBE_TAG, p->in, bytes));
+        *seconds = fmin(*seconds, spent + tally_thread_seconds());
+    }
+    return TALLY_OK;
+}
+
+tally_status link_probe_tcp_cost(link_probe *p, tally_tcp_cost *cost)
+{
+    double small, large;
+
+    TALLY_TRY(time_echoes(p, SHORT_BYTES, &small));
+    TALLY_TRY(time_echoes(p, EAGER_BYTES, &large));
+    *cost =
+        (tally_tcp_cost){small / 2, (large - small) / 2 / EAGER_BYTES, large > small};
     return TALLY_OK;
 }
 

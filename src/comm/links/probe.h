@@ -51,6 +51,9 @@ tally_status link_probe_benchmark(link_probe *p, size_t repeats, link_figures *f
 /* *one_way <- half of the median round trip of a message of that size. */
 tally_status link_probe_ping_pong(link_probe *p, size_t bytes, double *one_way);
 
+/* Measures the CPU time that this rank needs for TCP's messages, without that of waiting for them. */
+tally_status link_probe_tcp_cost(link_probe *p, tally_tcp_cost *cost);
+
 /* *best <- the seconds of the slowest pair while the lower rank of each pair sends a burst; the best
  * of `repeats`.  A rank without a pair has the peer -1.  Collective. */
 tally_status link_probe_together(link_probe *p, size_t bytes, size_t repeats,

@@ -46,6 +46,7 @@ typedef struct net {
     link_survey survey;
     tally_host_name *names; /* owned: one per node */
     double bisection;       /* bytes per second */
+    tally_tcp_cost tcp;
     bench_simulation sim;
     cli_table places_table, sizes_table, links_table, pairs_table, training_table;
 } net;
@@ -289,6 +290,7 @@ static tally_status measure(net *b)
     for (size_t i = 0; i < t->count; i++)
         bytes = tally_min(bytes, t->pairs[i].figures.burst_bytes);
     TALLY_TRY(link_probe_bisection(&b->survey.probe, bytes, repeats, &b->bisection));
+    TALLY_TRY(tally_network_measure_tcp(b->comm, &b->tcp));
     return bench_fit_links(b->comm, t, &j->sweep.sizes, j->rounds, b->links);
 }
 
@@ -303,7 +305,7 @@ static tally_status run(net *b)
     TALLY_TRY(cli_places_gather(b->comm, &b->places));
     TALLY_TRY(tally_gather_host_names(b->comm, &b->names));
     if (b->comm->rank != 0) return TALLY_OK;
-    b->sim = bench_simulation_of(b->comm, &b->survey.table, b->links, b->names);
+    b->sim = bench_simulation_of(b->comm, &b->survey.table, b->links, b->tcp, b->names);
     warn_of_slow_hosts(b);
     if (j->call.json) return print_json(b);
     if (j->call.csv)
@@ -376,7 +378,7 @@ static const bench_topic topic = {
         "ping-pong, within a node and between nodes. For each pair of hosts it adds percentiles,\n"
         "one-way and two-way bandwidth and the message rate. Also prints the placement of each\n"
         "rank, the sites, the slow hosts, the links that training would assume, and the --comm\n"
-        "value that simulates these links.\n",
+        "value that simulates these links, with TCP's CPU time per message and byte.\n",
     .examples = "  tally launch -n 2 bench net\n"
                 "  tally cluster mpirun -n 4 tally bench net --rounds 3\n"
                 "  tally bench net --comm sim:ranks=8,node=4,alpha=20e-6,beta=1e-9\n",

@@ -96,7 +96,7 @@ static const link_pair *find_outlier(const link_table *t, int slow_node)
 
 bench_simulation bench_simulation_of(const tally_comm *c, const link_table *t,
                                      const bench_link fits[BENCH_LINKS],
-                                     const tally_host_name *names)
+                                     tally_tcp_cost tcp, const tally_host_name *names)
 {
     static const char *const suffix[BENCH_LINKS] = {"_node", ""};
     const tally_nodes *nodes = c->topology;
@@ -112,6 +112,9 @@ bench_simulation bench_simulation_of(const tally_comm *c, const link_table *t,
             tally_text_append(s.comm, sizeof s.comm, &used, ",alpha%s=%.6g,beta%s=%.6g",
                               suffix[k], fits[k].alpha.median, suffix[k],
                               fits[k].beta.median);
+    if (tcp.known)
+        tally_text_append(s.comm, sizeof s.comm, &used,
+                          ",tcp_message=%.2g,tcp_byte=%.2g", tcp.message, tcp.byte);
     if (t->sites > 1)
         tally_text_append(s.comm, sizeof s.comm, &used,
                           ",site=%d,alpha_site=%.3g,beta_site=%.3g", width,

@@ -17,6 +17,6 @@ typedef struct bench_simulation {
 /* names: of the nodes. */
 bench_simulation bench_simulation_of(const tally_comm *c, const link_table *t,
                                      const bench_link fits[BENCH_LINKS],
-                                     const tally_host_name *names);
+                                     tally_tcp_cost tcp, const tally_host_name *names);
 
 #endif
