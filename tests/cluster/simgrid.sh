@@ -33,7 +33,8 @@ here=$("$TALLY" $train --comm sim:ranks=8,node=2 | field final_weights_xxh3)
 
 # A prediction finds an uplink, and is within 25 % of the time behind it.
 predict="bench predict --parameters 1M --compute 1e-6 --bare --strategy allreduce"
-on_simgrid "--leaf 4,4" $predict | tr -s ' \n' ' ' | grep -q "is not oversubscribed" || fail "a full fat tree is oversubscribed"
+on_simgrid "--leaf 4,4" $predict >"$work/racks"
+[[ $(<"$work/racks") == *"(measured)"* && $(<"$work/racks") != *oversubscribed* ]] || fail "a full fat tree: $(<"$work/racks")"
 on_simgrid "--leaf 4,1" $predict >"$work/racks"
 tr -s ' \n' ' ' <"$work/racks" | grep -q "oversubscribed 4.0:1, .* about 4 hosts" || fail "the uplink: $(<"$work/racks")"
 predicted=$(awk '$2 == "allreduce" { print 1000 * $6 }' "$work/racks")

@@ -22,16 +22,72 @@ grep -q "pdadmm: from .* at 4\." "$work/page.html" || fail "the page has no plot
 grep -qE "^hosts .* efficiency +idle" "$work/out" || fail "the header has changed: $(<"$work/out")"
 
 # ---- every speedup is over one host with backpropagation, and the last sentence names the best ----
-tail -n 1 "$work/out" | grep -qE '^Fastest is [a-z]+: speedup [0-9.]+ on 4 hosts, if a batch of 8 takes 20 ms \(see --compute\)' ||
+tail -n 1 "$work/out" | grep -qE '^Fastest is [a-z]+: speedup [0-9.]+ on 4 hosts, if --compute is 20 ms' ||
     fail "no conclusion: $(<"$work/out")"
 shared=(predict "${job[@]}" "${core[@]}" --hosts "1,4" --ranks-per-host 2 --link "10gbit,25us")
 holds "rows[0]['speedup'] == 1 and all(near(x['speedup'] * x['step_ms'], x['hosts'] * rows[0]['step_ms'])
-    for x in rows if x['strategy'] != 'async') and r['notes'][-1] == r['conclusion']" "${shared[@]}"
+    for x in rows if x['strategy'] in ('allreduce', 'vote')) and r['notes'][-1] == r['conclusion']" "${shared[@]}"
 holds "{'layerwise', 'dladmm'} < {x['exchange'] for x in rows} and all(near(x['speedup'] * y['samples_per_s'], x['samples_per_s'])
-    for x in rows for y in rows if (y['ranks'], y['exchange']) == (2, 'allreduce')) and 'on 4 hosts' in r['notes'][-1]" "${shared[@]}" --all
-holds "'as much as an epoch' in r['conclusion']" "${shared[@]}" --strategy pdadmm
+    for x in rows if x['batch'] for y in rows if (y['ranks'], y['exchange']) == (2, 'allreduce')) and 'on 4 hosts' in r['notes'][-1]" "${shared[@]}" --all
+holds "all(x['speedup'] is None for x in rows) and 'conclusion' not in r and 'ADMM has none' in r['notes'][-1]" "${shared[@]}" --strategy pdadmm
 holds "'no gain' in r['conclusion'] and '--link' in r['conclusion']" \
     predict "${job[@]}" "${core[@]}" --hosts 2 --link 1mbit,1s --strategy allreduce
+
+# ---- a purchase: several links, TCP's cost and a run file ----
+python3 - "$TALLY" "$work" <<'PYTHON' || fail "a purchase"
+import csv, json, pathlib, re, subprocess, sys
+
+def tally(words):
+    return subprocess.check_output([sys.argv[1], *words.split()], text=True, cwd=sys.argv[2])
+
+def rows(flags):
+    return json.loads(tally(f"bench predict {flags} --json"))["rows"]
+
+LARGE = "--parameters 100M --threads 32"
+LINKS = ["10gbit,25us", "25gbit,25us", "25gbit,2us"]
+ALL_LINKS = " ".join(f"--link {link}" for link in LINKS)
+
+# The last line names the highest speedup, even if that is one host's, and ADMM has none.
+for flags in "--hosts 8 --link 10gbit,25us", "--hosts 1,2 --link 1mbit,1s", f"--hosts 4,8 {ALL_LINKS}":
+    for table in "", "--all":
+        said = json.loads(tally(f"bench predict {LARGE} {flags} {table} --json"))
+        named = [(row.get("strategy") or row["exchange"], row) for row in said["rows"]]
+        assert all((row["speedup"] is None) == (name in ("pdadmm", "dladmm", "mdlam", "altmin")) for name, row in named), named
+        name, best = max(named, key=lambda pair: pair[1]["speedup"] or 0)
+        assert re.match(f"Fastest is {name}: .* on {best['ranks']} .*{best.get('link', '')}", said["notes"][-1]), said
+        assert not table or all("1000 steps" in note for note in said["notes"] if "auto would" in note and "1mbit" not in flags), said
+    lines = tally(f"bench predict {LARGE} {flags}").splitlines()
+    assert len([line for line in lines if line and not line.startswith((" ", "hosts"))]) <= 6, lines
+
+# Each link has the rows of its own command.
+for table in "", "--all":
+    job = f"{LARGE} --hosts 8 --compute 1 {table}"
+    assert rows(f"{job} {ALL_LINKS}") == [{**row, "link": link} for link in LINKS for row in rows(f"{job} --link {link}")]
+    assert list(dict.fromkeys(row["link"] for row in csv.DictReader(tally(f"bench predict {job} {ALL_LINKS} --csv").splitlines()))) == LINKS
+
+# A long backward pass hides all but TCP's time at both ends.
+for flags in "--comm.tcp_byte 1e-9", "--comm sim:tcp_byte=1e-9", "--net sim:tcp_byte=1e-9", "--net sim:tcp_byte=5e-9 --comm.tcp_byte 1e-9":
+    row, = rows(f"{LARGE} --hosts 8 --compute 10 --strategy allreduce --link 25gbit,25us {flags}")
+    assert abs(1e6 * row["exchange_ms"] / row["payload_per_host"] - 2) < 0.1, (flags, row)
+
+# A simulation and its dry run charge the same cost.
+JOB = "--data digits --model mlp:hidden=256 --batch-size 8 --steps 20 --strategy allreduce --threads 1"
+flags = f"{JOB} --hosts 2 --link 25gbit,25us"
+usual, step, per_message = (rows(f"{flags} {cost}")[0]["step_ms"] for cost in ("", "--comm.tcp_byte 2e-8", "--comm.tcp_message 1e-3"))
+assert min(step, per_message) > 3 * usual, (usual, step, per_message)
+train = f"train {flags} --comm.tcp_byte 2e-8"
+said = subprocess.run([sys.argv[1], *train.split(), "--dry-run"], text=True, capture_output=True, check=True).stderr
+for seconds in json.loads(tally(f"{train} --quiet --json"))["seconds"], float(re.search(r"expected time: (\S+) s", said)[1]):
+    assert abs(20e-3 * step / seconds - 1) < 0.25, (step, seconds)
+
+# A run file is predicted as its options are, and nothing is written.
+folder = pathlib.Path(sys.argv[2])
+(folder / "job.ini").write_text(tally(f"train {JOB} --output unwritten --checkpoint-every 5 --log-every 2 --hosts 2 --dry-run"))
+assert rows(f"job.ini --hosts 4 {ALL_LINKS}") == rows(f"{JOB} --hosts 4 {ALL_LINKS}") and not (folder / "unwritten").exists()
+PYTHON
+echo "exchange = vote" >"$work/exchange.ini"
+expect 2 "exchange.ini:1 selects an exchange" "$TALLY" bench predict "$work/exchange.ini" --link 1gbit,50us
+expect 2 "take one --link" "$TALLY" bench predict --failures 10 --link 1gbit,50us --link 10gbit,25us
 
 # ---- predicted against simulated, with a slow host and with shared links ----
 for net in sim:ranks=4,beta=4e-7,slow_node=2,slow_factor=5 sim:ranks=4,node=2,beta=8e-7; do
@@ -82,7 +138,7 @@ for link, ranks, limit in ("10gbit,25us", 1, ""), ("25gbit,25us", 1, 13.3), ("25
     assert (f"limits a host to {limit}" in str(said["assumptions"])) == bool(limit), said
     assert not limit or 0.85 < 8e-6 * rows["allreduce"]["payload_per_host"] / rows["allreduce"]["exchange_ms"] / limit < 1.01, said
 for flags, link in ("--bare", "25gbit,25us"), ("--threads 1", "25gbit,25us,rdma"), ("--memory 10", "25gbit,2us"):
-    assert "limit:" not in str(predict(f"--strategy vote {flags}", link)[0]), flags
+    assert "limits" not in str(predict(f"--strategy vote {flags}", link)[0]), flags
 
 for flags in "", "--compression bf16 --ranks-per-host 2", "--strategy pdadmm":
     (said, rows), (_, more) = predict(flags), predict(f"{flags} --all")
@@ -101,7 +157,7 @@ PYTHON
 [[ $(awk '$2 == "async" { print $8 }' "$work/out") == 6 ]] || fail "no idle hosts: $(<"$work/out")"
 for table in "" --all; do
     "$TALLY" bench predict --parameters 100k --hosts 2 --link 25gbit,25us --compute 0.1 $table >"$work/out"
-    [[ $(tr '\n' ' ' <"$work/out") == *"one is assumed"*--threads*"13.3 Gbit/s"*,rdma* ]] || fail "no limits: $(<"$work/out")"
+    [[ $(tr '\n' ' ' <"$work/out") == *"1 thread (see --threads)"*--comm.tcp_byte*"13.3 Gbit/s"* ]] || fail "no limits: $(<"$work/out")"
 done
 for clock in "" --bare; do
     holds "r['transport'] == 'rdma'" exchange --parameters 10k --hosts 2 --link 25gbit,25us,rdma --strategy allreduce --quiet $clock
@@ -110,7 +166,7 @@ step_over() { "$TALLY" train --data digits --steps 2 --hosts 2 --link "25gbit,2u
 python3 -c "assert $(step_over tcp) > $(step_over rdma)" || fail "the modeled clock ignores tcp"
 # Nine layers fill five hosts of two ranks.
 for bench in predict exchange; do
-    holds "rows[0]['idle_hosts'] == 1 and 'one batch' in str(r['notes'])" \
+    holds "rows[0]['idle_hosts'] == 1 and 'one batch' in rows[0]['method']" \
         $bench --parameters 10k --hosts 6 --ranks-per-host 2 --link 1gbit,25us --compute 0.01 --strategy layerwise --bare
 done
 
@@ -137,7 +193,7 @@ holds "[(x['ranks'], x['bytes']) for x in rows] == [(2, 8000), (4, 8000)] and ro
 tiny=(train --data digits --model mlp:hidden=8 --steps 1 --threads 1 --link "1gbit,1ms")
 expect 0 "8 ranks on 4 hosts" "$TALLY" "${tiny[@]}" --ranks-per-host 2
 expect 0 "3 ranks on 3 hosts" "$TALLY" "${tiny[@]}" --ranks 3
-expect 0 "tcp_byte and tcp_headers have no effect" "$TALLY" bench predict --parameters 1k --compute 1 --hosts 2 --net sim:tcp_byte=0
+expect 0 "tcp_headers has no effect" "$TALLY" bench predict --parameters 1k --compute 1 --hosts 2 --net sim:tcp_headers=0
 expect 0 "link has no effect" "$TALLY" "${tiny[@]}" --comm self
 expect 2 "such as 100mbit,20ms" "$TALLY" bench net --link 10
 for command in train "launch -n 2" "bench "{predict,exchange,train,scaling,net,collective}; do

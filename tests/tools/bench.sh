@@ -239,7 +239,8 @@ for name in ("ring", "halving"):   # blocks that do not divide evenly: a value m
 assert 0.999 < seen["vote"] / rows["vote"]["exchange_ms"] < 2.1, seen["vote"]   # what sim leaves idle
 assert "vote:form=hier" not in rows and "gather" in rows
 for name in ("pdadmm", "dladmm", "mdlam", "altmin"):   # a step takes all samples, so they are not ranked
-    assert rows.pop(name)["behind"] is None
+    row = rows.pop(name)
+    assert row["behind"] is None and row["speedup"] is None, row
 row = rows.pop("layerwise")   # all ranks share one batch
 assert abs(row["samples_per_s"] * row["step_ms"] / (1e3 * formula["batch"]) - 1) < 1e-9, row
 for row in (row for name, row in rows.items() if name != "async"):   # which chooses its workers and batch size
@@ -252,17 +253,17 @@ samples = row["samples_per_s"] * row["step_ms"] / 1e3
 assert abs(samples - round(samples)) < 1e-6 and row["step_ms"] > row["work_ms"] + row["exchange_ms"], row
 assert abs(row["speedup"] * formula["batch"] / row["samples_per_s"] - 1e-3) < 1e-12, row
 best = max(rows.values(), key=lambda row: row["samples_per_s"])
-assert best["behind"] == 1 and any(note.startswith("16 ranks: " + best["exchange"]) for note in formula["notes"])
+assert best["behind"] == 1 and next(row for row in formula["rows"] if row["ranks"] == 16) == best
 async_ms = rows["server, asynchronous"]["exchange_ms"] + 1
 assert abs(server["rows"][0]["step_ms"] / async_ms - 1) < 0.1, (server, async_ms)
 PYTHON
 # A second of latency: no number of ranks pays, and it says so.
 "$TALLY" bench predict --net sim:alpha=1,beta=0 --data digits --bare --compute 1e-3 --ranks 4,8 >"$work/out" ||
     fail "bench predict"
-grep -q "^warning: 8 ranks give no speedup" "$work/out" || fail "no warning: $(cat "$work/out")"
+grep -q "^8 ranks: warning: no speedup" "$work/out" || fail "no warning: $(cat "$work/out")"
 "$TALLY" bench predict --net sim:alpha=1e308,beta=0 --data digits --bare --compute 1e-3 --ranks 8 >"$work/out" ||
     fail "bench predict"
-grep -q "^warning: 8 ranks give no speedup: the predicted step time is infinite" "$work/out" || fail "no warning: $(cat "$work/out")"
+grep -q "^8 ranks: warning: no speedup" "$work/out" || fail "no warning: $(cat "$work/out")"
 grep -q "nan" "$work/out" && fail "a number that is none: $(cat "$work/out")"
 "$TALLY" bench predict --net sim:alpha=0,beta=0 --data digits --bare --compute 1 --ranks 4,8 >"$work/out" ||
     fail "bench predict"
@@ -280,8 +281,8 @@ awk -F, '$2 ~ /ring/ { compute[$1] = $5 } END {
 }' "$work/csv" || fail "whole samples: $(cat "$work/csv")"
 "$TALLY" bench predict --net sim:alpha=1e-3,beta=0 --data digits --batch 8 --bare --compute 1e-9 --scaling strong \
     --recipe manual --precision float --ranks "$(seq -s, 2 65)" >"$work/out" || fail "bench predict"
-[ "$(grep -c "is fastest" "$work/out")" -eq 64 ] || fail "not a sentence for each: $(cat "$work/out")"
-grep -q "warning: 65 ranks share 8 samples: 57 of them have none" "$work/out" || fail "no warning: $(cat "$work/out")"
+[ "$(grep -c "warning: no speedup" "$work/out")" -eq 64 ] || fail "not a sentence for each: $(cat "$work/out")"
+grep -q "65 ranks: warning: they share 8 samples, so 57 of them have none" "$work/out" || fail "no warning: $(cat "$work/out")"
 "$TALLY" bench predict --net sim:alpha=1e-5,beta=1e-9,node=4 --data digits --steps 3 --codec topk:k=0.01 --ranks 8 \
     --csv >"$work/out" || fail "bench predict"
 [ "$(wc -l <"$work/out")" -eq 21 ] || fail "not a head and 20 methods: $(cat "$work/out")"

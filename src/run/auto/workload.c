@@ -351,12 +351,13 @@ tally_status workload_split(workload *w, const tally_run *run)
     const bool has_free_messages = sim_counts_flops(run->comm) &&
                                    (isinf(workload_rates(run).memory) ||
                                     net.nodes == 1 || !tally_network_uses_tcp(&net));
-    const cost_job job = {.options = o,
-                          .network = net,
-                          .compute = workload_step(w, batch, batches) - w->update,
-                          .work = has_free_messages ? 0 : COST_MESSAGE_SECONDS,
-                          .net = &first,
-                          .samples = (size_t)w->rows};
+    const cost_job job = {
+        .options = o,
+        .network = net,
+        .compute = workload_step(w, batch, batches) - w->update,
+        .work = has_free_messages ? 0 : 2 * tally_network_tcp_cost(&net).message,
+        .net = &first,
+        .samples = (size_t)w->rows};
     double seconds;
 
     TALLY_TRY(

@@ -78,15 +78,23 @@ bool cost_uses_tcp(const cost_job *job)
            tally_network_uses_tcp(&job->network);
 }
 
+/* A rank pays for both ends, since it receives as much as it sends. */
+static tally_tcp_cost tcp_cost_of_rank(const cost_job *job)
+{
+    const tally_tcp_cost end = tally_network_tcp_cost(&job->network);
+    const double ends = cost_uses_tcp(job) ? 2 : 0;
+
+    return (tally_tcp_cost){ends * end.message, ends * end.byte};
+}
+
 double cost_message_seconds(const cost_job *job, double messages)
 {
-    return cost_uses_tcp(job) ? messages * COST_MESSAGE_SECONDS : 0;
+    return messages * tcp_cost_of_rank(job).message;
 }
 
 double cost_tcp_seconds(const cost_job *job, tally_transfer transfer)
 {
-    return cost_uses_tcp(job) ? (transfer.bytes - transfer.local) * COST_BYTE_SECONDS
-                              : 0;
+    return (transfer.bytes - transfer.local) * tcp_cost_of_rank(job).byte;
 }
 
 /* One thread of each rank does TCP's work, however many it has.  Those threads limit an exchange as
@@ -99,17 +107,17 @@ tally_status cost_of_exchange(const cost_job *job, size_t parts, exchange_cost *
     TALLY_TRY(exchange_on_links(job, parts, cost));
     if (!cost_uses_tcp(job)) return TALLY_OK;
     const double ranks = tally_ranks_per_node(&job->network);
+    const tally_tcp_cost cpu = tcp_cost_of_rank(job);
     cost_job serial = *job;
     exchange_cost tcp;
 
     serial.network = tally_network_healthy(&job->network);
     serial.network.sites = 1;
     serial.network.link[TALLY_BETWEEN_NODES] =
-        (tally_link_cost){COST_MESSAGE_SECONDS / ranks, COST_BYTE_SECONDS / ranks,
-                          COST_MESSAGE_SECONDS / ranks};
+        (tally_link_cost){cpu.message / ranks, cpu.byte / ranks, cpu.message / ranks};
     TALLY_TRY(exchange_on_links(&serial, parts, &tcp));
     cost->transfer.seconds +=
-        fmin(cost->transfer.messages, EXPOSED_MESSAGES) * COST_MESSAGE_SECONDS;
+        fmin(cost->transfer.messages, EXPOSED_MESSAGES) * cpu.message;
     cost->transfer.seconds = fmax(cost->transfer.seconds, tcp.transfer.seconds);
     return TALLY_OK;
 }

@@ -13,11 +13,6 @@
 #include "parallel/exchange/cost.h"
 #include "train/common/table_cost.h"
 
-/* The time that a core needs to send a message over TCP and receive one; and the same for a byte
- * (bench/overlap).  The simulator charges half of each at either end. */
-#define COST_MESSAGE_SECONDS 20e-6
-#define COST_BYTE_SECONDS    6e-10
-
 /* What communication depends on in a model.  It has no pointers, so ranks can gather it. */
 typedef struct cost_sizes {
     size_t weights, buffers;
@@ -103,8 +98,8 @@ tally_status cost_of_exchange(const cost_job *job, size_t parts, exchange_cost *
 /* The part of job->compute that is not the update. */
 double cost_gradient_seconds(const cost_job *job);
 
-/* Whether TCP takes the time of the job's processors; and so many seconds for messages, and for a
- * transfer's bytes. */
+/* Whether TCP takes the time of the job's processors; and the seconds in which a rank sends and
+ * receives so many messages, or a transfer's bytes. */
 bool cost_uses_tcp(const cost_job *job);
 double cost_message_seconds(const cost_job *job, double messages);
 double cost_tcp_seconds(const cost_job *job, tally_transfer transfer);

@@ -44,9 +44,9 @@ const tally_option sim_options[] = {
         REAL, sim, tcp, NULL, "[0, 1]",
         "1: the links use TCP, 0: RDMA; if not given, the modeled clock assumes RDMA below 10 us"),
     TALLY_OPTION(REAL, sim, tcp_message, "10e-6", "[0, inf)",
-                 "with clock=cpu: CPU seconds per message between nodes, at each end"),
+                 "TCP's CPU seconds per message between nodes, at each end"),
     TALLY_OPTION(REAL, sim, tcp_byte, "3e-10", "[0, inf)",
-                 "with clock=cpu: CPU seconds per byte between nodes, at each end"),
+                 "TCP's CPU seconds per byte between nodes, at each end"),
     TALLY_OPTION(REAL, sim, tcp_headers, "0.065", "[0, 1]",
                  "with clock=cpu: bytes of headers and ACKs per byte between nodes"),
     TALLY_OPTION(

@@ -150,18 +150,6 @@ tally_status bench_method_request(const bench_methods *m, const bench_method *ro
                        : TALLY_OK;
 }
 
-tally_status bench_method_plan(const bench_methods *m, const bench_method *row,
-                               const plan_facts *facts, settings *plan)
-{
-    settings request = {0};
-    tally_status status = bench_method_request(m, row, &request);
-
-    *plan = (settings){0};
-    if (!status) status = plan_compute(&request, facts, NULL, plan);
-    tally_settings_close(&request);
-    return status;
-}
-
 const bench_method *bench_methods_given(const bench_methods *m)
 {
     return m->at[0].is_given ? &m->at[0] : NULL;

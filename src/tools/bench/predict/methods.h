@@ -5,7 +5,6 @@
 
 #include "tally/run.h"
 
-#include "plan/facts.h"
 #include "plan/request/settings.h"
 
 #include <jansson.h>
@@ -38,10 +37,6 @@ void bench_methods_close(bench_methods *m);
 /* Gives empty settings those of a row.  The caller closes its options. */
 tally_status bench_method_request(const bench_methods *m, const bench_method *row,
                                   settings *request);
-
-/* *plan <- that of tally train for a row.  The caller closes its options, after a failure too. */
-tally_status bench_method_plan(const bench_methods *m, const bench_method *row,
-                               const plan_facts *facts, settings *plan);
 
 /* NULL if the options select none. */
 const bench_method *bench_methods_given(const bench_methods *m);

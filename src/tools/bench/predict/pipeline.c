@@ -50,7 +50,7 @@ static tally_status describe(forecast *f)
     o->pipeline = b->job->stages;
     o->pipeline_compression = b->job->strategies.request.resolved->pipeline_compression;
     const int hosts =
-        b->cluster.node && (uint64_t)b->cluster.node < o->pipeline ? 2 : 1;
+        b->clusters->node && (uint64_t)b->clusters->node < o->pipeline ? 2 : 1;
     const memory_job job = {*o, source, .replicas = 1, .sharers = 1, .hosts = hosts};
 
     if (!o->accumulate)
@@ -110,7 +110,7 @@ static tally_status simulate_stages(forecast *f, int ranks, bench_plan *stage)
     o.accumulate = plan.resolved->accumulate;
     stage->batch = (double)(o.batch * o.accumulate);
     const cost_job job = {.options = &o,
-                          .network = bench_network_of(&f->b->cluster, ranks),
+                          .network = bench_network_of(f->b->clusters, ranks),
                           .compute =
                               (whole->compute - update) * stage->batch / whole->batch,
                           .net = &f->first};
@@ -121,7 +121,7 @@ static tally_status simulate_stages(forecast *f, int ranks, bench_plan *stage)
 /* The replicas of the first stage finish last, and then exchange their gradient. */
 static tally_status write_rows(forecast *f, int ranks)
 {
-    const bench_cluster *c = &f->b->cluster;
+    const bench_cluster *c = f->b->clusters;
     const int replicas = ranks / (int)f->options.pipeline;
     bench_plan stage = {.methods = f->b->plan.methods, .job = f->b->plan.job};
     bench_step steps[BENCH_METHODS_MAX] = {0};
@@ -143,8 +143,7 @@ static tally_status write_rows(forecast *f, int ranks)
 
 static void print_head(const forecast *f)
 {
-    const bench_plan *p = &f->b->plan;
-    char time[CLI_QUANTITY_MOST], bytes[CLI_QUANTITY_MOST];
+    char bytes[CLI_QUANTITY_MOST];
 
     printf(
         "simulated: %zu parameters in %zu stage%s of at most %s; %zu micro-batches of %.0f %s\n",
@@ -152,10 +151,7 @@ static void print_head(const forecast *f)
         tally_text_plural(f->graphs->partition.count),
         cli_words_bytes(f->memory, bytes), f->batches.count, f->batches.rows,
         f->graphs->net.packed_length ? "tokens" : "samples");
-    bench_print_core(f->b);
-    printf("one rank would take %s for %.0f samples (%s)\n",
-           cli_words_seconds(p->compute, time), p->batch, bench_compute_basis(p));
-    bench_print_links(f->b);
+    strategies_print_assumptions(&f->b->strategies);
 }
 
 static tally_status report(forecast *f)

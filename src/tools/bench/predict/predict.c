@@ -26,22 +26,24 @@
 
 #include <math.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 static tally_status measure_net(bench_predictor *b)
 {
     const bench_request *j = b->job;
-    bench_cluster *c = &b->cluster;
+    bench_cluster *c = b->clusters;
 
-    if (j->net_words) {
-        *c = (bench_cluster){(int)j->net.node, &j->net, .protocol = j->protocol};
+    for (size_t k = 0; j->net_words && k < j->link_count; k++, c++) {
+        *c = (bench_cluster){(int)j->nets[k].node, &j->nets[k],
+                             .name = j->link_count > 1 ? j->link_words[k] : NULL};
         const tally_network two_hosts = bench_network_of(c, 2 * c->node + !c->node);
 
         /* A measured or simulated bandwidth is that of the payload already. */
-        if (j->call.network.link && j->stages == 1)
+        if (j->link_words[k] && j->stages == 1)
             c->headers = strategies_wire_bytes(&j->strategies, &two_hosts, 1, 0) - 1;
-        return TALLY_OK;
     }
+    if (j->net_words) return TALLY_OK;
     if (b->comm->nodes <= 1)
         return TALLY_FAIL(
             OPTION,
@@ -56,26 +58,8 @@ static tally_status measure_net(bench_predictor *b)
 
 /* ---- what is printed ---- */
 
-static void print_head(const bench_predictor *b)
-{
-    const bench_plan *p = &b->plan;
-    char time[CLI_QUANTITY_MOST];
-
-    printf("%zu parameters; one rank takes %s for %.0f samples (%s)%s\n",
-           p->job.sizes.weights, cli_words_seconds(p->compute, time), p->batch,
-           bench_compute_basis(p), b->plan.strong ? ", which all ranks share" : "");
-    if (p->load.flops > 0)
-        printf("a batch takes %s GFLOP and %s MB; ",
-               TALLY_DIGITS(p->load.flops / 1e9, 4),
-               TALLY_DIGITS((p->load.sample_bytes + p->load.weight_bytes) / 1e6, 4));
-    bench_print_core(b);
-    bench_print_links(b);
-}
-
 static tally_status print_json(bench_predictor *b)
 {
-    const tally_network net = bench_largest_network(b);
-
     return bench_print_json(
         json_pack("{s:s s:I s:f s:f s:f s:f s:f s:f s:i s:s s:I s:s s:o s:O s:O}",
                   "bench", "predict", "weights", (json_int_t)b->plan.job.sizes.weights,
@@ -83,11 +67,11 @@ static tally_status print_json(bench_predictor *b)
                   "compute_gflop", b->plan.load.flops / 1e9, "compute_mb",
                   (b->plan.load.sample_bytes + b->plan.load.weight_bytes) / 1e6,
                   "product_gflop_per_s", b->plan.core.products / 1e9, "memory_gb_per_s",
-                  b->plan.core.memory / 1e9, "ranks_a_node", b->cluster.node, "scaling",
-                  b->plan.strong ? "strong" : "weak", "threads",
-                  (json_int_t)b->plan.threads, "transport", strategies_transport(&net),
-                  "links", bench_describe_links(b), "notes", b->notes, "plans",
-                  b->plans),
+                  b->plan.core.memory / 1e9, "ranks_a_node", b->clusters->node,
+                  "scaling", b->plan.strong ? "strong" : "weak", "threads",
+                  (json_int_t)b->plan.threads, "transport",
+                  html_text(b->strategies.result, "transport"), "links",
+                  bench_describe_links(b), "notes", b->notes, "plans", b->plans),
         &b->table);
 }
 
@@ -95,7 +79,7 @@ static tally_status report(bench_predictor *b)
 {
     cli_style style = b->job->call.style;
 
-    if (style == CLI_TEXT) print_head(b);
+    if (style == CLI_TEXT) strategies_print_assumptions(&b->strategies);
     bench_forecast_write(b, style);
     if (style == CLI_JSON) return print_json(b);
     if (style == CLI_TEXT) putchar('\n');
@@ -109,7 +93,7 @@ static tally_status report(bench_predictor *b)
 static cli_sizes ranks_of(const bench_predictor *b)
 {
     const bench_request *j = b->job;
-    const bench_cluster *c = &b->cluster;
+    const bench_cluster *c = b->clusters;
     cli_sizes n = j->strategies.hosts;
 
     if (j->ranks.count) return j->ranks;
@@ -130,7 +114,7 @@ static cli_sizes ranks_of(const bench_predictor *b)
 /* Only the hosts of this job may have unequal numbers of ranks. */
 static tally_status choose_ranks(bench_predictor *b)
 {
-    const size_t node = (size_t)b->cluster.node, stages = b->job->stages;
+    const size_t node = (size_t)b->clusters->node, stages = b->job->stages;
 
     b->ranks = ranks_of(b);
     for (const size_t *n = b->ranks.at; n < b->ranks.at + b->ranks.count; n++) {
@@ -140,18 +124,18 @@ static tally_status choose_ranks(bench_predictor *b)
         if (*n % stages)
             return TALLY_FAIL(OPTION, "ranks=%zu is not a multiple of --pipeline %zu",
                               *n, stages);
-        if (node && *n > node && *n % node && *n != (size_t)b->cluster.measured.ranks)
+        if (node && *n > node && *n % node && *n != (size_t)b->clusters->measured.ranks)
             return TALLY_FAIL(
                 OPTION, "ranks=%zu is not a multiple of %zu ranks per node", *n, node);
     }
-    b->base_ranks = bench_largest_network(b).nodes > 1 ? b->cluster.node : 1;
+    b->base_ranks = bench_largest_network(b, 0).nodes > 1 ? b->clusters->node : 1;
     return TALLY_OK;
 }
 
 static tally_status check_given_method(const bench_predictor *b)
 {
     for (size_t i = 0; i < b->ranks.count; i++)
-        TALLY_TRY(bench_steps_check(&b->plan, &b->cluster, (int)b->ranks.at[i]));
+        TALLY_TRY(bench_steps_check(&b->plan, b->clusters, (int)b->ranks.at[i]));
     return TALLY_OK;
 }
 
@@ -160,9 +144,9 @@ static bench_given describe_rank(const bench_predictor *b)
 {
     const bench_request *j = b->job;
     const sim node = {.ranks = b->ranks.at[0],
-                      .node = (uint64_t)b->cluster.node,
+                      .node = (uint64_t)b->clusters->node,
                       .memory_bandwidth =
-                          j->net_words ? j->net.memory_bandwidth : (double)NAN};
+                          j->net_words ? j->nets->memory_bandwidth : (double)NAN};
     bench_given given = j->given;
 
     given.is_elsewhere = j->net_words || b->comm->ops->spend;
@@ -181,11 +165,9 @@ static tally_status run(bench_predictor *b)
     TALLY_TRY(tally_agree(c, c->rank == 0 ? html_check(html) : TALLY_OK));
     TALLY_TRY(tally_agree(c, measure_net(b)));
     TALLY_TRY(tally_agree(c, choose_ranks(b)));
-    if (c->rank == 0 && b->job->net_words && strstr(b->job->net_words, "tcp_"))
-        fputs(
-            "tally: warning: --net: tcp_message, tcp_byte and tcp_headers have no effect on a prediction; "
-            "simulate them with tally bench train --comm sim:clock=cpu\n",
-            stderr);
+    if (c->rank == 0 && b->job->net_words && strstr(b->job->net_words, "tcp_headers"))
+        fputs("tally: warning: --net: tcp_headers has no effect on a prediction\n",
+              stderr);
     b->plan.methods.skips_search = b->job->failure_model.between > 0;
     TALLY_TRY(tally_agree(c, bench_methods_open(&b->plan.methods, b->job->options,
                                                 &b->job->strategies.request)));
@@ -196,10 +178,16 @@ static tally_status run(bench_predictor *b)
         b->plan.first_timings = &b->first_timings;
     }
     TALLY_TRY(bench_plan_measure(c, b->job->options, &given, &b->plan));
+    if (b->job->stages == 1)
+        TALLY_TRY(tally_agree(
+            c, bench_plan_fix_batch(&b->plan, b->clusters, (int)b->ranks.at[0])));
+    b->strategies = strategies_table_open(&b->job->strategies, &b->job->call,
+                                          "predicted", bench_largest_network(b, 0));
+    if (b->job->stages == 1)
+        strategies_assume_model(&b->strategies, b->plan.job.sizes.weights);
+    bench_assume(b, &b->strategies);
     if (b->job->stages > 1) return c->rank == 0 ? bench_predict_pipeline(b) : TALLY_OK;
-    TALLY_TRY(tally_agree(
-        c, bench_plan_fix_batch(&b->plan, &b->cluster, (int)b->ranks.at[0])));
-    b->one_host = bench_plain_throughput(&b->plan, &b->cluster, b->base_ranks);
+    b->one_host = bench_plain_throughput(&b->plan, b->clusters, b->base_ranks);
     if (!b->job->shows_all)
         return c->rank == 0 ? bench_predict_strategies(b) : TALLY_OK;
     TALLY_TRY(tally_agree(c, check_given_method(b)));
@@ -215,6 +203,7 @@ static tally_status on_rank(tally_comm *c, const void *context)
     json_decref(b.notes);
     json_decref(b.plans);
     cli_table_close(&b.table);
+    strategies_table_close(&b.strategies);
     bench_plan_close(&b.plan);
     return status;
 }
@@ -230,16 +219,45 @@ static bool takes(const char *name)
            !tally_config_field_is_of(name, "balance batch_shares pipeline_shares");
 }
 
-/* --compression sets the exchange if it names one, such as powersgd. */
-static tally_status check_compression(const settings *request)
+/* --compression sets the exchange if it names one, such as powersgd.  A run file may set that of its strategy. */
+static tally_status check_exchange(const settings *request)
 {
     const setting *x = tally_settings_winner(request, "exchange");
 
     if (!x) return TALLY_OK;
-    return TALLY_FAIL(OPTION,
-                      "--compression %s selects an exchange, but tally bench predict "
-                      "compares all exchanges; --factors sets the rank of powersgd",
-                      x->value);
+    if (x->origin != TALLY_FROM_FILE)
+        return TALLY_FAIL(
+            OPTION,
+            "--compression %s selects an exchange, but tally bench predict "
+            "compares all exchanges; --factors sets the rank of powersgd",
+            x->value);
+    if (tally_settings_given(request, "strategy")) return TALLY_OK;
+    return TALLY_FAIL(
+        OPTION,
+        "%s selects an exchange, but tally bench predict compares the strategies; "
+        "remove that line, or give its --strategy",
+        x->where);
+}
+
+static bool is_predicted(const char *name)
+{
+    return !tally_config_field_is_of(name, "out trace ranks");
+}
+
+/* A run file also says what its run writes, which a prediction leaves out. */
+static tally_status copy_job(const bench_request *j, const settings *given,
+                             settings *request)
+{
+    static const char *const intervals[] = {"log_every", "checkpoint_every", "guard"};
+
+    TALLY_TRY(tally_settings_copy(request, given, is_predicted));
+    for (size_t i = 0; i < (j->failure_flags.failures ? 1 : 3); i++) {
+        const setting *x = tally_settings_winner(given, intervals[i]);
+
+        if (x && x->origin == TALLY_FROM_FILE)
+            TALLY_TRY(tally_settings_set(request, intervals[i], "0"));
+    }
+    return TALLY_OK;
 }
 
 static tally_status describe_measured_run(bench_request *j)
@@ -253,9 +271,14 @@ static tally_status describe_measured_run(bench_request *j)
 /* The hosts of a --link have the clocks of the simulator. */
 static tally_status select_clock(const bench_request *j, settings *request)
 {
-    if (!j->call.network.link || !cli_network_may_simulate(request) ||
-        tally_settings_winner(request, "comm") ||
-        (j->strategies.compute_text && !cli_network_gives_key(request, "clock")))
+    const setting *comm = tally_settings_winner(request, "comm");
+    const bool has_key = cli_network_gives_key(request, "clock") ||
+                         cli_network_gives_key(request, "tcp_byte") ||
+                         cli_network_gives_key(request, "tcp_message");
+
+    if (!cli_network_may_simulate(request) ||
+        (comm && strcmp(comm->value, "auto") != 0) ||
+        (!has_key && (!j->call.network.link || j->strategies.compute_text)))
         return TALLY_OK;
     return tally_settings_set(request, "comm", "sim:ranks=1");
 }
@@ -265,8 +288,9 @@ static tally_status read_values(void *context, const settings *given)
     bench_request *j = context;
     SCOPED_SETTINGS request = {0};
 
-    TALLY_TRY(check_compression(given));
-    TALLY_TRY(tally_settings_copy(&request, given, NULL));
+    j->call.network.link = j->link_words[0];
+    TALLY_TRY(check_exchange(given));
+    TALLY_TRY(copy_job(j, given, &request));
     TALLY_TRY(select_clock(j, &request));
     TALLY_TRY(strategies_job_read(&j->strategies, &j->call, &request));
     TALLY_TRY(describe_measured_run(j));
@@ -282,13 +306,15 @@ static const bench_topic topic = {
     .command = "tally bench predict",
     .about =
         "Predicts the bytes and the time of a training step with allreduce, vote, async and pdadmm,\n"
-        "for each number of hosts. Without --link it measures the links between the hosts of its job.\n"
-        "Takes the options of tally train; --strategy selects one row. tally bench exchange measures\n"
-        "the same rows.\n\n"
+        "for each number of hosts and each --link. Without one, it measures the links and TCP's CPU time\n"
+        "between the hosts of its job. Takes the run file and the options of tally train; --strategy\n"
+        "selects one row. tally bench exchange measures the same rows.\n\n" STRATEGIES_LEGEND
+        "\n"
         "With --all, or without --parameters and --hosts, it lists every method and algorithm, and the\n"
         "plan of --strategy auto. With --pipeline it simulates the stages of a model of any size.\n",
     .examples =
         "  tally bench predict --parameters 25M --hosts 8..256 --link 10gbit,25us\n"
+        "  tally bench predict --parameters 25M --link 10gbit,25us --link 25gbit,25us --comm.tcp_byte 1e-10\n"
         "  mpirun --hostfile hosts tally bench predict --parameters 25M --compute 0.2 --html costs.html\n"
         "  tally bench predict --ranks 8 --link 100mbit,20ms --strategy sparseloco --mix.every 20\n"
         "  tally bench predict --pipeline 4 --ranks 4,8 --link 100mbit,50us --model.hidden 512x512x512\n"
@@ -300,18 +326,26 @@ static const bench_topic topic = {
 
 tally_status bench_predict(cli_failure *failure, int count, char *const *words)
 {
+    cli_run_file file = {0};
     bench_request j = {
         .scaling = "weak",
-        .call = {&topic, failure, count, words, "auto", .network.takes_counts = true}
+        .call = {&topic, failure, count, words, "auto", .run_file = &file,
+                 .network.takes_counts = true}
     };
     const cli_flag flags[] = {
-        STRATEGIES_FLAGS(j.strategies, j.call),
+        STRATEGIES_JOB_FLAGS(j.strategies, j.call),
+        {.name = "link",
+                                .text = j.link_words,
+                                .value = "LINK",
+                                .most = STRATEGIES_MAX_LINKS,
+                                .help = CLI_LINK_HELP "; repeat it to compare links"                                                                },
+        CLI_RANKS_PER_HOST_FLAG(j.call.network),
         {"all",             NULL,                      &j.shows_all,       NULL,
                                 "list every method and algorithm, with more columns"                                                                },
         {"ranks",           &j.rank_words,             NULL,               "COUNTS",
                                 "numbers of ranks, in place of --hosts (8,64,512,4096, or one pipeline)"                                            },
         {"net",             &j.net_words,              NULL,               "SIM",
-                                "the links, as tally bench net prints them (measured here)"                                                         },
+                                "the links and TCP's cost, as tally bench net prints them (measured here)"                                          },
         {.name = "compute",
                                 .text = &j.strategies.compute_text,
                                 .value = "X",
@@ -341,6 +375,7 @@ tally_status bench_predict(cli_failure *failure, int count, char *const *words)
     tally_status status = bench_launch(&j.call, flags, &j);
 
     simulated_team_set(0);
+    free(file.bytes);
     json_decref(j.options);
     tally_settings_close(&j.strategies.request);
     return status;

@@ -9,7 +9,7 @@
 #include "tools/bench/predict/plan.h"
 #include "tools/bench/strategies/job.h"
 
-enum { BENCH_MAX_RANKS = 1 << 24, BENCH_MAX_COLUMNS = 16 };
+enum { BENCH_MAX_RANKS = 1 << 24, BENCH_MAX_COLUMNS = 17 };
 
 /* The command line, as text and parsed. */
 typedef struct bench_request {
@@ -19,8 +19,9 @@ typedef struct bench_request {
     cli_sizes ranks;         /* of --ranks, ascending */
     uint64_t ranks_per_host; /* 0: not given */
     uint64_t stages;         /* of --pipeline */
-    sim net;                 /* of --net or --link */
-    tally_protocol protocol; /* that --link names */
+    const char *link_words[STRATEGIES_MAX_LINKS + 1];
+    sim nets[STRATEGIES_MAX_LINKS]; /* of --net, with each --link */
+    size_t link_count;              /* at least 1 */
     bench_failure_flags failure_flags;
     bench_failures failure_model; /* between is 0 without --failures */
     json_t *options;              /* of the run that is measured; owned */
@@ -35,20 +36,22 @@ typedef struct bench_predictor {
     const bench_request *job;
     tally_comm *comm;
     bench_plan plan;
-    bench_cluster cluster;
-    cli_sizes ranks; /* for which it predicts, ascending */
-    json_t *notes;   /* owned: an array of strings */
+    strategies_table strategies; /* also has the assumptions of the other tables */
+    bench_cluster clusters[STRATEGIES_MAX_LINKS]; /* which differ only in the link */
+    cli_sizes ranks;                              /* for which it predicts, ascending */
+    json_t *notes;                                /* owned: an array of strings */
     json_t *plans;   /* owned: an array of choices of --strategy auto */
     int base_ranks;  /* of one host; 1 if no row has a second host */
     double one_host; /* their samples per second: the base of every speedup */
     bench_step best; /* of the rows so far */
     int best_ranks;
+    const bench_cluster *best_cluster;
     auto_timings first_timings;
     cli_column columns[BENCH_MAX_COLUMNS + 1]; /* of the table */
     cli_table table;
 } bench_predictor;
 
-/* request.c: checks the arguments and parses them into j->ranks, net, given and
+/* request.c: checks the arguments and parses them into j->ranks, nets, given and
  * failure_model.  Returns TALLY_OPTION. */
 tally_status bench_request_read(bench_request *j);
 
@@ -56,12 +59,18 @@ tally_status bench_request_read(bench_request *j);
  * or the goodput with --failures.  Fills b->notes. */
 void bench_forecast_write(bench_predictor *b, cli_style style);
 
-/* forecast.c: the speedup of a row.  The conclusion names the best row; the caller owns it. */
-double bench_rank_row(bench_predictor *b, const bench_step *s, int ranks);
+/* forecast.c: the speedup of a row, or NAN.  The conclusion names the row with the highest; the caller
+ * owns it. */
+double bench_rank_row(bench_predictor *b, const bench_cluster *c, const bench_step *s,
+                      int ranks);
 json_t *bench_conclusion(const bench_predictor *b);
 
+/* forecast.c: adds a note that begins with the ranks and the link. */
+void bench_note(bench_predictor *b, const bench_cluster *c, int ranks,
+                const char *format, ...) TALLY_PRINTF(4, 5);
+
 /* best_plan.c: adds the choice of --strategy auto to b->plans and b->notes; or the time of a given method. */
-void bench_note_best_plan(bench_predictor *b, int ranks);
+void bench_note_best_plan(bench_predictor *b, const bench_cluster *c, int ranks);
 
 /* strategies.c: prints the table of the four strategies, once b->plan is measured. */
 tally_status bench_predict_strategies(bench_predictor *b);
@@ -69,14 +78,11 @@ tally_status bench_predict_strategies(bench_predictor *b);
 /* pipeline.c: prints all of a prediction with --pipeline, once b->plan is measured. */
 tally_status bench_predict_pipeline(bench_predictor *b);
 
-/* hardware.c: the rates of b->plan.core, and the links of b->cluster. */
-tally_network bench_largest_network(const bench_predictor *b);
-const char *bench_rate_basis(const bench_predictor *b, double given);
-void bench_print_core(const bench_predictor *b);
-void bench_print_links(const bench_predictor *b);
-json_t *bench_describe_links(const bench_predictor *b);
+/* assumptions.c: the network of the most ranks, with one of the links. */
+tally_network bench_largest_network(const bench_predictor *b, size_t link);
 
-/* Sentences about the assumptions that may dominate the times; the caller owns the array. */
-json_t *bench_describe_limits(const bench_predictor *b);
+/* assumptions.c: adds those about the computation and the links. */
+void bench_assume(const bench_predictor *b, strategies_table *t);
+json_t *bench_describe_links(const bench_predictor *b);
 
 #endif

@@ -39,9 +39,7 @@ tally_network bench_network_of(const bench_cluster *c, int ranks)
 
         options.ranks = (uint64_t)ranks;
         options.beta *= 1 + c->headers;
-        net = sim_network_of(&options);
-        if (c->protocol) net.protocol = c->protocol;
-        return net;
+        return sim_network_of(&options);
     }
     if (ranks == net.ranks && c->node == tally_ranks_per_node(&net)) return net;
     net.ranks = ranks;
@@ -241,21 +239,8 @@ static tally_status predict_run(const bench_plan *p, const bench_cluster *c, int
     return TALLY_OK;
 }
 
-static tally_status predict_strategy(const bench_plan *p, const bench_cluster *c,
-                                     int ranks, bench_method row, bench_step *s)
-{
-    SCOPED_SETTINGS request = {0};
-    SCOPED_SETTINGS planned = {0};
-
-    TALLY_TRY(bench_method_request(&p->methods, &row, &request));
-    TALLY_TRY(plan_resolve(&request));
-    row.request = &request;
-    return predict_run(p, c, ranks, &row, &planned, s);
-}
-
-/* With the data set that --parameters stands for.  The result borrows *facts. */
-static bench_plan with_samples(bench_plan p, const settings *request, int ranks,
-                               plan_facts *facts)
+bench_plan bench_with_samples(bench_plan p, const settings *request, int ranks,
+                              plan_facts *facts)
 {
     const uint64_t samples =
         p.strategies ? strategies_job_samples(p.strategies, request, ranks) : 0;
@@ -290,7 +275,7 @@ tally_status bench_step_of_strategy(const bench_plan *p, const bench_cluster *c,
     TALLY_TRY(strategies_job_request(p->strategies, name, ranks, &request));
     TALLY_TRY(tally_settings_check(&request, ranks, false));
     const bench_method method = method_of_request(&p->methods, name, &request);
-    const bench_plan plan = with_samples(*p, &request, ranks, &facts);
+    const bench_plan plan = bench_with_samples(*p, &request, ranks, &facts);
 
     return predict_run(&plan, c, ranks, &method, planned, s);
 }
@@ -311,24 +296,32 @@ strategies_row bench_row_of(const bench_step *s, const bench_cluster *c, int ran
                             .messages = sent.messages * net.ranks / net.nodes,
                             .step = s->step,
                             .compute = s->compute,
-                            .choice = &s->choice};
+                            .choice = &s->choice,
+                            .link = c->name};
 }
 
-/* With the options that tally train derives on so many ranks. */
-static tally_status predict(const bench_plan *p, const bench_cluster *c, int ranks,
+/* With the options that tally train derives on so many ranks, or else with the row's own. */
+static tally_status predict(const bench_plan *whole, const bench_cluster *c, int ranks,
                             const bench_method *m, bench_step *s)
 {
-    if (m->is_strategy && p->facts && !predict_strategy(p, c, ranks, *m, s))
-        return TALLY_OK;
-    if (p->strong || !p->facts) return predict_as_is(p, c, ranks, m, s);
-    const plan_facts facts = facts_on(p, c, ranks);
-    settings plan;
-    const tally_status status = bench_method_plan(&p->methods, m, &facts, &plan)
-                                    ? predict_as_is(p, c, ranks, m, s)
-                                    : predict_planned(p, c, ranks, m, plan.resolved, s);
+    SCOPED_SETTINGS request = {0};
+    SCOPED_SETTINGS searched = {0};
+    SCOPED_SETTINGS planned = {0};
+    plan_facts facts;
+    const bench_plan p = bench_with_samples(*whole, m->request, ranks, &facts);
+    bench_method row = *m;
 
-    tally_settings_close(&plan);
-    return status;
+    if (!p.facts || bench_method_request(&p.methods, m, &request))
+        return predict_as_is(&p, c, ranks, m, s);
+    const plan_facts sized = facts_on(&p, c, ranks);
+    const bool has_plan = !p.strong && !plan_compute(&request, &sized, NULL, &planned);
+
+    row.request = &request;
+    if (m->is_strategy && !plan_resolve(&request) &&
+        !predict_run(&p, c, ranks, &row, &searched, s))
+        return TALLY_OK;
+    return has_plan ? predict_planned(&p, c, ranks, m, planned.resolved, s)
+                    : predict_as_is(&p, c, ranks, m, s);
 }
 
 static bool is_compared(const strategies_job *j, const char *name)
@@ -343,25 +336,20 @@ static tally_status predict_row(const bench_plan *p, const bench_cluster *c, int
                                 const bench_method *m, bench_step *s)
 {
     SCOPED_SETTINGS planned = {0};
-    plan_facts facts;
 
     if (is_compared(p->strategies, m->name) &&
         !bench_step_of_strategy(p, c, ranks, m->name, &planned, s))
         return TALLY_OK;
-    const bench_plan plan = with_samples(*p, m->request, ranks, &facts);
-
-    return predict(&plan, c, ranks, m, s);
+    return predict(p, c, ranks, m, s);
 }
 
 double bench_plain_throughput(const bench_plan *p, const bench_cluster *c, int ranks)
 {
     const bench_method *m =
         p->methods.at + p->methods.at[0].is_given; /* the first preset */
-    plan_facts facts;
-    const bench_plan plan = with_samples(*p, m->request, ranks, &facts);
     bench_step s;
 
-    return predict(&plan, c, ranks, m, &s) ? (double)NAN : s.samples;
+    return predict(p, c, ranks, m, &s) ? (double)NAN : s.samples;
 }
 
 static int by_samples(const void *a, const void *b)

@@ -5,6 +5,7 @@
 
 #include "comm/transport/sim/sim.h"
 #include "plan/cost/choice.h"
+#include "plan/facts.h"
 #include "run/auto/workload.h"
 #include "tools/bench/bench.h"
 #include "tools/bench/predict/methods.h"
@@ -15,9 +16,8 @@ typedef struct bench_cluster {
     int node;         /* 0: all on one */
     const sim *given; /* borrowed; NULL: the links are measured */
     tally_network measured;
-    /* Of --link: its protocol, and the share that packet headers add to its bytes. */
-    tally_protocol protocol;
-    double headers;
+    double headers;   /* of --link: the share that packet headers add to its bytes */
+    const char *name; /* of --link, if there are several; else NULL */
 } bench_cluster;
 
 /* What a rank computes with: operations a second of large products, bytes a second from
@@ -83,6 +83,10 @@ double bench_load_seconds(const bench_load *l, const bench_core *core, double sh
 
 /* A given compute time is that of the batch which tally train derives on so many ranks. */
 tally_status bench_plan_fix_batch(bench_plan *p, const bench_cluster *c, int ranks);
+
+/* The plan with the data set that --parameters stands for.  The result borrows *facts. */
+bench_plan bench_with_samples(bench_plan p, const settings *request, int ranks,
+                              plan_facts *facts);
 
 /* A step of a strategy of p->strategies.  *planned <- the options of its run, which the caller closes,
  * after a failure too. */

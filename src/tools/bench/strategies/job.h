@@ -8,7 +8,12 @@
 #include "tools/bench/bench.h"
 #include "tools/bench/html/html.h"
 
-enum { STRATEGIES_MAX = 4, STRATEGIES_HIDDEN_LAYERS = 8, STRATEGIES_STEPS = 1000 };
+enum {
+    STRATEGIES_MAX = 4,
+    STRATEGIES_MAX_LINKS = 8,
+    STRATEGIES_HIDDEN_LAYERS = 8,
+    STRATEGIES_STEPS = 1000
+};
 
 typedef struct strategies_job {
     const char *parameter_text, *compute_text, *html; /* as given, or NULL */
@@ -22,7 +27,7 @@ typedef struct strategies_job {
     settings request;                      /* as tally train would prepare it */
 } strategies_job;
 
-#define STRATEGIES_FLAGS(job, call)                                                    \
+#define STRATEGIES_JOB_FLAGS(job, call)                                                \
     {.name = "parameters",                                                             \
      .text = &(job).parameter_text,                                                    \
      .value = "N",                                                                     \
@@ -31,11 +36,14 @@ typedef struct strategies_job {
          .text = &(call).network.hosts,                                                \
          .value = "COUNTS",                                                            \
          .help = "numbers of hosts, as a list or a range that doubles: 8..256"},       \
-        CLI_LINK_FLAGS((call).network), HTML_PLOTS_FLAG((job).plots),                  \
+        HTML_PLOTS_FLAG((job).plots),                                                  \
     {                                                                                  \
         .name = "html", .text = &(job).html, .value = "FILE",                          \
         .help = "also write an HTML page with plots of the four strategies"            \
     }
+
+#define STRATEGIES_FLAGS(job, call)                                                    \
+    STRATEGIES_JOB_FLAGS(job, call), CLI_LINK_FLAGS((call).network)
 
 /* The caller closes the options of j->request, after a failure too.  Returns TALLY_OPTION. */
 tally_status strategies_job_read(strategies_job *j, const bench_call *call,

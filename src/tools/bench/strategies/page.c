@@ -7,6 +7,7 @@
 
 static const html_field fields[] = {
     {"hosts",          "Hosts"         },
+    {"link",           "Link"          },
     {"bytes_per_host", "Bytes per host"},
     {"exchange_ms",    "Exchange, ms"  },
     {"step_ms",        "Step, ms"      },
@@ -17,23 +18,27 @@ static const html_field fields[] = {
     {NULL,             NULL            }
 };
 
-/* A line for each strategy, of the rows' values of y.column. */
+/* A line for each strategy and link, of the rows' values of y.column. */
 static tally_status draw(html_page *p, plot_caption caption, plot_axis y)
 {
-    plot_series lines[STRATEGIES_MAX] = {0};
-    plot_style styles[STRATEGIES_MAX];
-    double hosts[STRATEGIES_MAX][HTML_MAX_ROWS], values[STRATEGIES_MAX][HTML_MAX_ROWS];
+    enum { LINES = STRATEGIES_MAX * STRATEGIES_MAX_LINKS };
+
+    plot_series lines[LINES] = {0};
+    plot_style styles[LINES];
+    double hosts[LINES][HTML_MAX_ROWS], values[LINES][HTML_MAX_ROWS];
     const plot_axis x = {"hosts", "hosts", PLOT_COUNT, .is_logarithmic = true};
     plot_chart c = {caption, "strategy", x, y, .series = lines};
 
     for (size_t i = 0; i < json_array_size(p->rows); i++) {
         const json_t *row = json_array_get(p->rows, i);
-        const char *name = html_text(row, "strategy");
+        const char *link = html_text(row, "link");
+        const char *name = report_format(
+            &p->report, "%s%s%s", html_text(row, "strategy"), *link ? ", " : "", link);
         size_t k = 0;
 
         while (k < c.count && strcmp(lines[k].name, name) != 0)
             k++;
-        if (k == STRATEGIES_MAX || lines[k].count == HTML_MAX_ROWS) continue;
+        if (k == LINES || lines[k].count == HTML_MAX_ROWS) continue;
         if (k == c.count) {
             styles[c.count++] = (plot_style){html_color(p, row), 0, PLOT_LINE_POINTS};
             report_choose_marker(styles, k);
@@ -71,6 +76,7 @@ static tally_status write_costs(html_page *p)
         (plot_axis){"efficiency", "efficiency", PLOT_SHARE, .includes_zero = true}));
     sheet_pictures_end(&p->report.sheet);
     html_table(p, "One step", false, fields);
+    sheet_say(&p->report.sheet, "%s", STRATEGIES_LEGEND);
     write_lines(p, "notes");
     return TALLY_OK;
 }

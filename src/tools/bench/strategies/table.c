@@ -28,12 +28,6 @@
 
 enum { WIDTH = 100, METHOD_MAX = 96, LINK_MAX = 96 };
 
-static const char *const legend[] = {
-    "exchange: the time of a step in which a worker does not compute, but encodes, serves or waits",
-    "efficiency: the share of all ranks' time in which they compute",
-    "idle: the hosts that do not train",
-    "The strategies learn differently from a step: compare that with tally bench train --target."};
-
 strategies_table strategies_table_open(const strategies_job *job,
                                        const bench_call *call, const char *basis,
                                        tally_network network)
@@ -76,20 +70,15 @@ void strategies_assume_model(strategies_table *t, size_t weights)
     json_object_set_new(t->result, "parameters", json_integer((json_int_t)weights));
     cli_scaled((double)(weights * sizeof(tally_real)), "B", size);
     if (!t->job->parameters) {
-        strategies_assume(t, "model: %.*s with %zu parameters (%s)",
-                          (int)strcspn(o->model, ":"), o->model, weights, size);
-        strategies_assume(
-            t,
-            "data: %.*s, in the batches of tally train; a step of pdadmm takes all samples",
-            (int)strcspn(o->data, ":"), o->data);
+        strategies_assume(t, "%s: a step of %.*s with %zu parameters (%s) on %.*s",
+                          html_text(t->result, "basis"), (int)strcspn(o->model, ":"),
+                          o->model, weights, size, (int)strcspn(o->data, ":"), o->data);
         return;
     }
     strategies_assume(
-        t, "model: %s%s parameters (%s), as an MLP with %d equal hidden layers",
+        t, "%s: an MLP of %s%s parameters (%s), in %.0f steps of %.0f samples%s",
+        html_text(t->result, "basis"),
         TALLY_DIGITS((double)weights / pow(1000, power), 3), powers[power], size,
-        STRATEGIES_HIDDEN_LAYERS);
-    strategies_assume(
-        t, "data: %.0f steps of %.0f samples%s; pdadmm's data set is one global batch",
         (double)(o->steps ? o->steps : STRATEGIES_STEPS),
         (double)(o->global_batch ? o->global_batch : o->batch * o->accumulate),
         o->global_batch ? "" : " per rank");
@@ -112,37 +101,33 @@ void strategies_assume_threads(strategies_table *t, size_t threads)
                       t->job->request.resolved->threads ? "" : " (see --threads)");
 }
 
-const char *strategies_transport(const tally_network *net)
+void strategies_assume_transport(strategies_table *t, const tally_network *net)
 {
-    return tally_network_uses_tcp(net) ? "tcp" : "rdma";
+    const bool is_tcp = tally_network_uses_tcp(net);
+
+    json_object_set_new(t->result, "transport", json_string(is_tcp ? "tcp" : "rdma"));
+    if (net->nodes == 1) return;
+    if (t->job->bare)
+        strategies_assume(t, "transport: no packet headers and no CPU time (--bare)");
+    else
+        strategies_assume(
+            t, "transport: %s%s",
+            is_tcp ? "TCP, on one thread of each rank" : "RDMA, without CPU time",
+            net->protocol ? "" : " (assumed from the latency; see --link)");
 }
 
-const char *strategies_describe_transport(const strategies_job *job,
-                                          const tally_network *net)
-{
-    if (job->bare)
-        return "transport: no packet headers and no CPU time, for TCP and RDMA alike (--bare)";
-    if (tally_network_uses_tcp(net))
-        return net->protocol
-                   ? "transport: TCP, on one thread of each rank"
-                   : "transport: TCP, on one thread of each rank (assumed from the latency; see --link)";
-    return net->protocol
-               ? "transport: RDMA, without CPU time"
-               : "transport: RDMA, without CPU time (assumed from the latency; see --link)";
-}
-
-void strategies_assume_links(strategies_table *t, const char *basis)
+void strategies_assume_link_speeds(strategies_table *t, const char *basis)
 {
     const tally_network *net = &t->network;
     const int ranks = tally_ranks_per_node(net);
+    const tally_tier tier =
+        net->nodes > 1 || ranks == 1 ? TALLY_BETWEEN_NODES : TALLY_WITHIN_NODE;
     char text[LINK_MAX];
 
-    strategies_assume(
-        t, "links: %s (%s), with %d rank%s per host",
-        describe_link(tally_network_healthy(net).link[TALLY_BETWEEN_NODES], text),
-        basis, ranks, tally_text_plural((uint64_t)ranks));
-    json_object_set_new(t->result, "transport", json_string(strategies_transport(net)));
-    strategies_assume(t, "%s", strategies_describe_transport(t->job, net));
+    strategies_assume(t, "links: %s (%s), with %d rank%s %s host",
+                      describe_link(tally_network_healthy(net).link[tier], text), basis,
+                      ranks, tally_text_plural((uint64_t)ranks),
+                      tier == TALLY_BETWEEN_NODES ? "per" : "in one");
     if (net->slow.count)
         strategies_assume(t, "slow link: host %s has %s%s", net->slow.name,
                           describe_link(net->link[TALLY_BETWEEN_NODES], text),
@@ -150,6 +135,12 @@ void strategies_assume_links(strategies_table *t, const char *basis)
     if (net->sites > 1)
         strategies_assume(t, "sites: %d, joined by %s", net->sites,
                           describe_link(net->link[TALLY_BETWEEN_SITES], text));
+}
+
+void strategies_assume_links(strategies_table *t, const char *basis)
+{
+    strategies_assume_link_speeds(t, basis);
+    strategies_assume_transport(t, &t->network);
 }
 
 /* ---- rows ---- */
@@ -206,14 +197,6 @@ static int count_layer_groups(const strategies_row *row)
     return groups;
 }
 
-static bool has_sharded_server(const strategies_row *row)
-{
-    const tally_substring servers =
-        tally_spec_value(NULL, row->options->trainer, "servers");
-
-    return servers.at && tally_substring_is(servers, "all");
-}
-
 /* The few words in which the rows of a strategy may differ. */
 static const char *abbreviate_method(const strategies_row *row, char text[METHOD_MAX])
 {
@@ -239,7 +222,9 @@ static const char *abbreviate_method(const strategies_row *row, char text[METHOD
     if (groups)
         tally_text_append(text, METHOD_MAX, &used, ", %d layer group%s", groups,
                           tally_text_plural((uint64_t)groups));
-    if (has_sharded_server(row))
+    if (row->stages)
+        tally_text_append(text, METHOD_MAX, &used, ", one batch for all ranks");
+    if (servers.at && tally_substring_is(servers, "all"))
         tally_text_append(text, METHOD_MAX, &used, ", sharded");
     else
         append_key(text, &used, ", ", servers,
@@ -250,40 +235,14 @@ static const char *abbreviate_method(const strategies_row *row, char text[METHOD
     return text;
 }
 
-static void note_once(strategies_table *t, const char *text)
-{
-    const json_t *notes = json_object_get(t->result, "notes");
-
-    for (size_t i = 0; i < json_array_size(notes); i++)
-        if (strcmp(json_string_value(json_array_get(notes, i)), text) == 0) return;
-    append(t, "notes", json_string(text));
-}
-
-static void explain_method(strategies_table *t, const strategies_row *row)
-{
-    const int groups = count_layer_groups(row);
-
-    if (has_sharded_server(row))
-        note_once(t,
-                  "sharded: each worker is also the server of a part of the weights");
-    if (row->stages)
-        note_once(
-            t,
-            "layerwise: each rank has whole layers, and a step takes only one batch for all ranks");
-    if (groups && groups < row->ranks)
-        note_once(
-            t,
-            "layer groups: several ranks in a group divide the samples, and also exchange unquantized sums");
-}
-
 void strategies_add(strategies_table *t, const strategies_row *row)
 {
     const strategies_figures figures = strategies_figures_of(row);
     char method[METHOD_MAX] = "";
 
     append(t, "rows",
-           json_pack("{s:i s:i s:i s:i s:s s:o s:o s:o s:o s:o s:s s:s s:o?}", "hosts",
-                     row->hosts, "ranks", row->ranks, "training_hosts",
+           json_pack("{s:i s:i s:i s:i s:s s:o s:o s:o s:o s:o s:s s:s s:o? s:s*}",
+                     "hosts", row->hosts, "ranks", row->ranks, "training_hosts",
                      row->hosts - figures.idle_hosts, "idle_hosts", figures.idle_hosts,
                      "strategy", row->strategy, "bytes_per_host",
                      cli_json_number(strategies_wire_bytes(
@@ -293,15 +252,8 @@ void strategies_add(strategies_table *t, const strategies_row *row)
                      cli_json_number(1e3 * row->step), "efficiency",
                      cli_json_number(figures.efficiency), "method",
                      abbreviate_method(row, method), "flags", row->choice->flags,
-                     "speedup",
-                     row->speedup > 0 ? cli_json_number(row->speedup) : NULL));
-    explain_method(t, row);
-    if (row->choice->idle_ranks)
-        append(
-            t, "notes",
-            json_sprintf(
-                "On %d hosts, %s leaves %d ranks idle, since they would not make it faster.",
-                row->hosts, row->strategy, row->choice->idle_ranks));
+                     "speedup", row->speedup > 0 ? cli_json_number(row->speedup) : NULL,
+                     "link", row->link));
 }
 
 void strategies_add_failure(strategies_table *t, const strategies_row *row,
@@ -341,39 +293,66 @@ static void print_lines(FILE *to, const json_t *lines)
         }
 }
 
-/* The last cells stand left of their headers' ends, so that a row fits in WIDTH. */
-static void print_text(const json_t *result)
+void strategies_print_assumptions(const strategies_table *t)
 {
-    const json_t *rows = json_object_get(result, "rows");
-    const bool has_speedups = json_object_get(result, "conclusion");
+    print_lines(stdout, json_object_get(t->result, "assumptions"));
+    putchar('\n');
+}
+
+static bool is_predicted(const strategies_table *t)
+{
+    return strcmp(html_text(t->result, "basis"), "predicted") == 0;
+}
+
+/* Of the column of links, with its space; 0 if there is none. */
+static int link_width(const json_t *rows)
+{
+    size_t width = 0;
+
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        width = tally_max(width, strlen(html_text(json_array_get(rows, i), "link")));
+    return width ? (int)width + 1 : 0;
+}
+
+/* The last cells stand left of their headers' ends, so that a row without a link fits in WIDTH. */
+static void print_text(const strategies_table *t)
+{
+    const json_t *rows = json_object_get(t->result, "rows");
+    const bool has_speedups = is_predicted(t);
+    const int width = link_width(rows);
     char bytes[CLI_SCALED_MAX];
 
-    printf("The %s cost of a training step\n", html_text(result, "basis"));
-    print_lines(stdout, json_object_get(result, "assumptions"));
-    printf("\nhosts strategy bytes/host exchange ms step ms efficiency idle%s method\n",
-           has_speedups ? " speedup" : "");
+    strategies_print_assumptions(t);
+    printf(
+        "hosts %-*sstrategy bytes/host exchange ms step ms efficiency idle%s method\n",
+        width, width ? "link" : "", has_speedups ? " speedup" : "");
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
 
-        printf("%4.0f  %-10s %8s %11.1f %7.1f %7.2f %5.0f", html_number(row, "hosts"),
+        printf("%4.0f  %-*s%-10s %8s %11.1f %7.1f %7.2f %5.0f",
+               html_number(row, "hosts"), width, html_text(row, "link"),
                html_text(row, "strategy"),
                cli_scaled(html_number(row, "bytes_per_host"), "B", bytes),
                html_number(row, "exchange_ms"), html_number(row, "step_ms"),
                html_number(row, "efficiency"), html_number(row, "idle_hosts"));
-        if (has_speedups) printf(" %7.2f", html_number(row, "speedup"));
-        printf("%*s%s\n", has_speedups ? 1 : 3, "", html_text(row, "method"));
+        if (html_number(row, "speedup") > 0)
+            printf(" %7.2f", html_number(row, "speedup"));
+        else
+            fputs(has_speedups ? "       -" : "  ", stdout);
+        printf(" %s\n", html_text(row, "method"));
     }
     putchar('\n');
-    print_lines(stdout, json_object_get(result, "notes"));
+    print_lines(stdout, json_object_get(t->result, "notes"));
 }
 
 static void print_csv(const json_t *rows)
 {
-    static const cli_column columns[] = {
+    const cli_column columns[] = {
         {"hosts"},       {"ranks"},          {"training_hosts"},
         {"strategy"},    {"bytes_per_host"}, {"payload_per_host"},
         {"exchange_ms"}, {"step_ms"},        {"efficiency"},
-        {"method"},      {"flags"},          {NULL}};
+        {"method"},      {"flags"},          {link_width(rows) ? "link" : NULL},
+        {NULL}};
     cli_table table;
 
     cli_table_open(&table, CLI_CSV, columns);
@@ -398,14 +377,12 @@ tally_status strategies_report(strategies_table *t)
     }
     append(
         t, "notes",
-        json_sprintf(
-            "bytes/host: the mean that a host sends to the others in a step, plus %.2g %% and %.0f bytes per message for headers",
-            100 * (strategies_wire_bytes(t->job, &t->network, 1, 0) - 1),
-            strategies_wire_bytes(t->job, &t->network, 0, 1)));
-    for (size_t i = 0; i < sizeof legend / sizeof *legend; i++)
-        append(t, "notes", json_string(legend[i]));
+        json_string(
+            is_predicted(t)
+                ? STRATEGIES_SPEEDUP_NOTE
+                : "a cheaper step may learn less; to compare whole runs, use tally bench train"));
     append(t, "notes", json_incref(json_object_get(t->result, "conclusion")));
-    if (t->call->style == CLI_TEXT) print_text(t->result);
+    if (t->call->style == CLI_TEXT) print_text(t);
     if (t->call->style == CLI_JSON) TALLY_TRY(cli_json_print(json_incref(t->result)));
     return strategies_page_write(t);
 }

@@ -19,7 +19,8 @@ typedef struct strategies_row {
     size_t layers;        /* the dense layers of the model */
     const tally_config *options;
     const auto_choice *choice;
-    double speedup; /* 0: unknown */
+    double speedup;   /* 0 or NAN: there is none */
+    const char *link; /* as given, if the table compares several; else NULL */
 } strategies_row;
 
 /* What follows from a row, in every table. */
@@ -36,10 +37,16 @@ int strategies_count_stages(const tally_config *o, const tally_objective *net,
 
 strategies_figures strategies_figures_of(const strategies_row *row);
 
-/* "tcp" or "rdma"; and a line that says what that costs and why it is assumed. */
-const char *strategies_transport(const tally_network *net);
-const char *strategies_describe_transport(const strategies_job *job,
-                                          const tally_network *net);
+/* The meaning of the columns, for the help and the page. */
+#define STRATEGIES_LEGEND                                                                                \
+    "bytes/host is the mean that a host sends to the others in a step, with packet headers.\n"           \
+    "exchange is the time of a step in which a worker does not compute, but encodes, serves or waits.\n" \
+    "efficiency is the share of all ranks' time in which they compute. idle hosts would not help.\n"     \
+    "If async is sharded, each worker is also the server of a part of the weights. The ranks of a\n"     \
+    "layer group of pdadmm divide the samples, and also exchange unquantized sums.\n"
+
+#define STRATEGIES_SPEEDUP_NOTE                                                        \
+    "speedup counts samples per second, so ADMM has none; to compare whole runs, use tally bench train"
 
 typedef struct strategies_table {
     const strategies_job *job;
@@ -59,6 +66,13 @@ void strategies_assume(strategies_table *t, const char *format, ...) TALLY_PRINT
 void strategies_assume_model(strategies_table *t, size_t weights);
 void strategies_assume_threads(strategies_table *t, size_t threads);
 void strategies_assume_links(strategies_table *t, const char *basis);
+
+/* The two parts of strategies_assume_links. */
+void strategies_assume_link_speeds(strategies_table *t, const char *basis);
+void strategies_assume_transport(strategies_table *t, const tally_network *net);
+
+/* Prints the assumptions, and a blank line. */
+void strategies_print_assumptions(const strategies_table *t);
 
 void strategies_add(strategies_table *t, const strategies_row *row);
 

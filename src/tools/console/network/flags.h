@@ -17,15 +17,18 @@ typedef struct cli_network {
         takes_counts; /* the command repeats its work for each of several numbers of hosts */
 } cli_network;
 
-#define CLI_LINK_FLAGS(network)                                                        \
-    {.name = "link",                                                                   \
-     .text = &(network).link,                                                          \
-     .value = "LINK",                                                                  \
-     .help = "bandwidth, one-way latency and optionally tcp or rdma: 10gbit,25us"},    \
+#define CLI_RANKS_PER_HOST_FLAG(network)                                               \
     {                                                                                  \
         .name = "ranks-per-host", .text = &(network).ranks_per_host, .value = "N",     \
         .help = "ranks that share the link of a simulated host (1)"                    \
     }
+
+#define CLI_LINK_HELP                                                                  \
+    "bandwidth, one-way latency and optionally tcp or rdma: 10gbit,25us"
+
+#define CLI_LINK_FLAGS(network)                                                        \
+    {.name = "link", .text = &(network).link, .value = "LINK", .help = CLI_LINK_HELP}, \
+        CLI_RANKS_PER_HOST_FLAG(network)
 
 #define CLI_NETWORK_FLAGS(network)                                                     \
     {.name = "hosts",                                                                  \
