@@ -144,8 +144,8 @@ TALLY_API tally_status tally_dist_optimizer_step(tally_dist_optimizer *o, double
                                                  const tally_real *g, tally_real *w);
 
 /* Whether the next step only applies this rank's gradient: it is within a round of mix outer,
- * with the optimizer sgd, without groups, and is not logged.  A program may then update its weights
- * itself, and pass NULL as g and w.  The next step that gets w checks that it is finite.  Local. */
+ * with the optimizer sgd and without groups.  A program may then update its weights itself, with any
+ * decay, and pass NULL as g and w.  The next step that gets w checks that it is finite.  Local. */
 TALLY_API bool tally_dist_optimizer_is_local(const tally_dist_optimizer *o);
 
 /* Takes a step without a gradient that ends the round like the last one of a run (option

@@ -68,6 +68,17 @@ def test_local_steps_are_those_of_the_optimizer_and_do_not_hide_divergence():
             optimizer.close()
 
 
+def test_logging_does_not_change_local_steps():
+    results = []
+    for log_every in None, 1, 3:
+        model = net()
+        optimizer = tally.DiLoCo(torch.optim.AdamW(model.parameters(), .3), model, 4, log_every=log_every)
+        train(model, optimizer, range(10))
+        optimizer.close()
+        results.append(weights(model))
+    assert all(torch.equal(result, results[0]) for result in results)
+
+
 def test_signum_follows_its_definition():
     reference, model = net(), net(RANK)
     model.unused = nn.Parameter(torch.ones(3))

@@ -45,9 +45,8 @@ struct tally_dist_optimizer {
     coroutine trainer;
     tally_gather arrivals; /* of the ranks at finish */
     bool finishing;
-    bool
-        was_local; /* the last step got no weights, so nothing has checked its update */
-    double lr_sum; /* of the synchronous steps since open */
+    bool was_local; /* the last step got no weights to check */
+    double lr_sum;  /* of the synchronous steps since open */
 
     /* The arguments of the current call; borrowed. */
     const tally_real *initial, *g; /* g NULL: zeros */

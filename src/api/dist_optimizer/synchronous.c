@@ -10,7 +10,6 @@
 #include "train/common/learner/learner.h"
 #include "train/other/local/mix.h"
 #include "train/synchronous/report.h"
-#include "train/trainer.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -107,8 +106,7 @@ bool tally_dist_optimizer_is_local(const tally_dist_optimizer *o)
            tally_provides(&run->mix.ops->about, NULL, "mix_ends_round") &&
            !run->mix.group &&
            tally_provides(&run->rule.ops->about, NULL, "plain_sgd") &&
-           !run->mix.ops->meets(&run->mix, run->step + 1) &&
-           !tally_trainer_shows(run, run->step + 1);
+           !run->mix.ops->meets(&run->mix, run->step + 1);
 }
 
 static tally_status check_step_counts(tally_dist_optimizer *o)

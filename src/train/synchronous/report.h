@@ -52,7 +52,7 @@ tally_status step_report_read(const step_report *all, int size, const int *job_r
 
 bool tally_all_finite(const tally_real *v, size_t n);
 
-/* 1 + index of the first tensor of v with a value that is not finite; 0: none. */
+/* 1 + index of the first tensor of v with a value that is not finite; 0: none, or v is NULL. */
 uint32_t first_bad_tensor(const tally_layout *layout, const tally_real *v);
 
 #endif

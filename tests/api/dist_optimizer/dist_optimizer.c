@@ -640,6 +640,26 @@ static tally_status apply_own_updates(tally_comm *c, void *context)
     return TALLY_OK;
 }
 
+static tally_status diverge_before_a_local_step(tally_comm *c, void *context)
+{
+    tally_real w[LENGTH], g[LENGTH] = {c->rank == 1 ? (tally_real)NAN : 0};
+    tally_dist_optimizer *o;
+
+    expect_ok(open_optimizer(&o, c, context, w));
+    expect_ok(tally_dist_optimizer_step(o, lr, g, w));
+    expect_fail(tally_dist_optimizer_step(o, lr, NULL, NULL), DIVERGED, "rank 1");
+    tally_dist_optimizer_close(o);
+    return TALLY_OK;
+}
+
+Test(dist_optimizer, a_logged_step_may_be_local)
+{
+    options logged = {"mix", "outer:every=4", "log_every", "2"};
+
+    expect_ok(tally_launch("sim:ranks=2", apply_own_updates, logged));
+    expect_ok(tally_launch("sim:ranks=2", diverge_before_a_local_step, logged));
+}
+
 Test(dist_optimizer, a_program_may_apply_local_updates_itself)
 {
     options now = {"mix", "outer:every=4"}, late = {"mix", "outer:every=4,delay=1"};
