@@ -82,7 +82,7 @@ TALLY_API tally_status tally_register_rule(const tally_rule_ops *ops);
 
 /* What the trainer calls; they fill in for verbs a rule leaves out.
  *
- * place     *at <- w itself when the rule has no place, else `room` filled by it
+ * place     *at <- w itself without a place or with gradient_at_weights, else `room` filled by it
  * propose   without one, v->values = g
  * apply     expands bits into `room` (d values; only s is touched) for rules that do
  * not take bits */

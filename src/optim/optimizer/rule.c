@@ -56,7 +56,9 @@ tally_status tally_rule_place(tally_rule *r, const tally_step *t, const tally_re
                               tally_real *room, const tally_real **at)
 {
     *at = w;
-    if (!r->ops->place) return TALLY_OK;
+    if (!r->ops->place ||
+        tally_provides(&r->ops->about, r->options, "gradient_at_weights"))
+        return TALLY_OK;
     *at = room;
     return r->ops->place(r, t, w, room);
 }

@@ -59,6 +59,11 @@ Test(rule, place_is_the_weights_themselves_without_a_verb_of_its_own)
     cr_assert(at == w);
     tally_rule_close(&r);
 
+    expect_ok(tally_rule_open(&r, "nesterov:form=buffer", &layout));
+    expect_ok(tally_rule_place(&r, &t, w, room, &at));
+    cr_assert(at == w);
+    tally_rule_close(&r);
+
     expect_ok(tally_rule_open(&r, "nesterov:form=lookahead", &layout));
     expect_ok(tally_rule_place(&r, &t, w, room, &at));
     cr_assert(at == room);
