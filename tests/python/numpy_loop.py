@@ -96,6 +96,24 @@ def test_the_first_step_is_that_of_adamw_from_rank_0():
     assert_equal(optimizer.finish(), tree(2))
 
 
+def test_weights_are_copied_only_while_the_program_refers_to_them():
+    for strategy in "allreduce", "diloco", "async":
+        optimizer = tally.DistOptimizer(tree(5), strategy=strategy)
+        addresses = {optimizer.step(tree(7), 0.5)["b"].ctypes.data for _ in range(3)}
+        assert len(addresses) == 1, strategy
+        kept, expected = [], []
+        for view in (lambda w: w[3:].T[1]), memoryview, (lambda w: w.view(np.int32)):
+            optimizer.step(tree(7 + RANK), 0.5)
+            kept.append(view(optimizer.params["layer"]["w"]))
+            expected.append(np.array(kept[-1]))
+        optimizer.finish()
+        assert_equal([np.asarray(array) for array in kept], expected)
+    optimizer = tally.DistOptimizer(tree(5))
+    before = optimizer.params
+    optimizer.params = tree(2)
+    assert_equal((before, optimizer.finish()), (tree(5), tree(2)))
+
+
 def test_a_vote_and_a_robust_aggregate_take_signum():
     for options in {"exchange": "vote"}, {"aggregate": "median"}:
         optimizer = tally.DistOptimizer(tree(0), **options)

@@ -5,7 +5,8 @@ from __future__ import annotations
 import contextlib
 import ctypes
 import json
-from collections.abc import Iterator, Mapping, Sequence
+import weakref
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 
 import numpy as np
@@ -61,7 +62,7 @@ class FlatOptimizer:
     Args:
         shapes: The names and shapes of the tensors.
         weights: Their values as one contiguous vector of the library's real type.  It is borrowed:
-            it receives the weights of rank 0, and every step reads and updates it.
+            it receives the weights of rank 0, and steps update it until the program keeps a :meth:`snapshot`.
         comm: The ranks.
         options: Options of ``tally train``.
     """
@@ -72,6 +73,7 @@ class FlatOptimizer:
         LIBRARY.tally_dist_optimizer_new(ctypes.byref(handle))
         self.handle: int | None = handle.value
         self.comm, self.weights, self.failed = comm, weights, False
+        self._snapshot: Callable[[], np.ndarray | None] = lambda: None
         comm.exchanges.append(self)
         try:
             _declare(handle, options, shapes)
@@ -81,23 +83,37 @@ class FlatOptimizer:
             self.free()
             raise
 
+    def snapshot(self) -> np.ndarray:
+        """Returns ``weights`` as a read-only array that never changes.  Its views keep it alive."""
+        snapshot = self._snapshot()
+        if snapshot is None:
+            snapshot = np.frombuffer(self.weights.data.toreadonly(), self.weights.dtype)
+            self._snapshot = weakref.ref(snapshot)
+        return snapshot
+
+    def writable_weights(self) -> np.ndarray:
+        """Returns ``weights``, which become a copy if a snapshot of them is still in use."""
+        if self._snapshot() is not None:
+            self.weights, self._snapshot = self.weights.copy(), lambda: None
+        return self.weights
+
     def step(self, lr: float, gradient: np.ndarray | None, is_local: bool = False) -> None:
-        """Updates ``weights`` with this rank's gradient, a vector like it; ``None`` is zeros.  Only counts a local step."""
+        """Updates ``weights`` with this rank's gradient; ``None`` is zeros.  With ``is_local``, only counts a step."""
         try:
             LIBRARY.tally_dist_optimizer_step(self.handle, lr, None if gradient is None else gradient.ctypes.data,
-                                              None if is_local else self.weights.ctypes.data)
+                                              None if is_local else self.writable_weights().ctypes.data)
         except TallyError as error:
             self.failed = error.status not in (TallyError.OPTION, TallyError.MISMATCH)
             raise
 
     def merge(self) -> None:
         """Takes a step that gives all ranks the same ``weights``, as the last round of a run does."""
-        LIBRARY.tally_dist_optimizer_merge(self.handle, self.weights.ctypes.data)
+        LIBRARY.tally_dist_optimizer_merge(self.handle, self.writable_weights().ctypes.data)
 
     def finish(self) -> None:
         """Makes ``weights`` the final ones, which all ranks have in common, unless a step failed."""
         if not self.failed:
-            LIBRARY.tally_dist_optimizer_finish(self.handle, self.weights.ctypes.data)
+            LIBRARY.tally_dist_optimizer_finish(self.handle, self.writable_weights().ctypes.data)
 
     def state(self) -> bytes | None:
         """Returns this rank's state without the weights; ``None`` after a step has failed."""
