@@ -109,8 +109,9 @@ def pixels(png):
 
 
 def look(page, scheme, variable):
-    """Faults of how the first picture looks: ground, ink, the first run's colour."""
-    box = page.evaluate("""(name => { const box = document.querySelector("svg").getBoundingClientRect();
+    """Faults of how the curves of the loss, or else the first picture, look: ground, ink, the first run's colour."""
+    box = page.evaluate("""(name => { const all = [...document.querySelectorAll("svg")];
+        const box = (all.find(svg => svg.textContent.includes("Loss against steps")) || all[0]).getBoundingClientRect();
         const style = getComputedStyle(document.documentElement);
         return [box.left + scrollX, box.top + scrollY, box.width, box.height, style.getPropertyValue(name)]; })"""
                         f"({variable!r})")

@@ -174,6 +174,7 @@ def check_opening() -> None:
     assert "bits2" in {row["run"] for row in table("grid/loss-time")}
     assert [row[:3] for row in opening("named")[2:]] == [["a=b", "2", "2"], ["a=b", "8", "2"], ["Vote", "8", "2"]]
     assert set(lines("named/loss-steps")) == {"a=b, 2 hosts", "a=b, 8 hosts", "Vote"}
+    assert len(points("methods/final-time-hosts", "hosts")) == 5, "the keys of methods make their runs unrelated"
 
 
 def check_identity() -> None:

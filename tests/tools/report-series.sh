@@ -58,6 +58,12 @@ for hosts in 1 2 4; do
         train "unscaled/$hosts-$rate" --hosts $hosts --steps 12 --lr 0.0$hosts$rate
     done
 done
+i=0
+for codec in topk:k=0.1 qsgd:norm=inf,levels=3,bucket=64 randk:k=0.2; do
+    for hosts in 2 4; do train methods/$((++i)) --hosts $hosts --steps 2 --compression $codec; done
+done
+train methods/7 --hosts 2 --steps 2 --strategy vote --optimizer signum:beta=0.5
+train methods/8 --hosts 2 --steps 2 --optimizer adam:beta1=0.5,beta2=0.9
 mkdir jitter
 cp -r grid/*j jitter
 # Cells are missing, and options are spelled in several ways.
@@ -117,7 +123,7 @@ mkdir -p nested/{2,8} && cp -r hosts/allreduce2-s? nested/2 && cp -r hosts/allre
 "$TALLY" report hosts -o hosts.html 2>err || fail "$(cat err)"
 
 for runs in model data placement machine plugin clock many attacks bits hosts teams batches links old long grid jitter nets cells \
-    keys scaled unscaled; do
+    keys scaled unscaled methods; do
     "$TALLY" report $runs --plots "plots/$runs" -o $runs.md 2>err || fail "$runs: $(cat err)"
 done
 python3 -B "$here/report-series.py" || fail "the series"

@@ -7,7 +7,6 @@
 #include "base/scalar.h"
 #include "plan/request/settings.h"
 #include "tools/report/page.h"
-#include "tools/report/series/series.h"
 
 #include <string.h>
 
@@ -64,6 +63,12 @@ size_t report_color_of_run(const report_run *r)
     return report_color_of(report_run_option(r, "trainer"), report_run_option(r, "mix"),
                            report_run_option(r, "exchange"),
                            report_run_option(r, "codec"));
+}
+
+bool report_is_baseline(const report_page *p, size_t k)
+{
+    return report_is_one_host(p, k) &&
+           report_color_of_run(&p->runs[k]) == PLOT_ALLREDUCE;
 }
 
 typedef struct palette {

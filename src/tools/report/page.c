@@ -92,17 +92,6 @@ static bool is_there(const report_page *p, const report_chart *chart)
     return false;
 }
 
-/* Two charts against steps, time and bytes. */
-static tally_status draw_pair(report_page *p, const report_chart *left,
-                              const report_chart *right)
-{
-    for (report_over over = 0; over < REPORT_OVER; over++) {
-        TALLY_TRY(report_draw_lines(p, left, over));
-        TALLY_TRY(report_draw_lines(p, right, over));
-    }
-    return TALLY_OK;
-}
-
 static bool has_returns(const report_page *p)
 {
     return is_there(p, &returns);
@@ -111,9 +100,12 @@ static bool has_returns(const report_page *p)
 /* The plots that compare runs.  The files of all later ones are details. */
 static tally_status draw_comparisons(report_page *p)
 {
+    const report_chart *const charts[] = {&returns, &divergence, &loss, &accuracy};
+
     p->holds = true;
-    if (has_returns(p)) TALLY_TRY(draw_pair(p, &returns, &divergence));
-    TALLY_TRY(draw_pair(p, &loss, &accuracy));
+    for (size_t i = has_returns(p) ? 0 : 2; i < 4; i++)
+        for (report_over over = 0; over < REPORT_OVER; over++)
+            TALLY_TRY(report_draw_lines(p, charts[i], over));
     TALLY_TRY(report_draw_final(p));
     p->holds = false;
     p->files.adds_details = true;
@@ -206,7 +198,7 @@ static const struct {
     bool (*is_there)(const report_page *p); /* NULL: always */
     tally_status (*write)(report_page *p);
 } sections[] = {
-    {"comparison",   "Results",                  NULL,               report_write_comparison  },
+    {"comparison",   "Overview",                 NULL,               report_write_comparison  },
     {"curves",       "More plots",               report_has_held,    report_write_held        },
     {"summary",      "Results by run",           NULL,               report_write_summary     },
     {"returns",      "Returns",                  has_returns,        write_returns            },

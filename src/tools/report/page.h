@@ -34,6 +34,9 @@ const char *report_time_label(report_page *p, const char *label);
 size_t report_color_of_run(const report_run *r);
 void report_choose_styles(report_page *p);
 
+/* colours.c: one host with an ordinary optimizer, which is the base of speedups. */
+bool report_is_baseline(const report_page *p, size_t k);
+
 /* An option under the name that the command line shows: "--batch-size". */
 const char *report_flag(report_page *p, const char *name);
 

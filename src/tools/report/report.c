@@ -291,6 +291,7 @@ static tally_status write_report(report_job *j, report_page *p)
     label_runs(p);
     report_annotate_runs(p);
     report_find_series(p);
+    report_find_sweeps(p);
     TALLY_TRY(report_page_write(p));
     if (has_page) TALLY_TRY(put(j, &p->sheet.text));
     return p->files.path ? plot_files_write(&p->files) : TALLY_OK;

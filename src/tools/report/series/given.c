@@ -62,11 +62,11 @@ static const char *normalize(report_page *p, const char *name, const char *value
                : value;
 }
 
-void report_give(report_page *p, report_run *r, const char *name, const char *value,
-                 const char *words)
+/* words: NULL for "--name value". */
+static void add(report_page *p, report_run *r, const char *name, const char *value,
+                const char *words)
 {
-    set(p, r->given, name,
-        report_is_recorded(name) ? value : normalize(p, name, value));
+    set(p, r->given, name, normalize(p, name, value));
     set(p, r->words, name,
         words ? words : report_format(p, "%s %s", report_flag(p, name), value));
 }
@@ -82,24 +82,23 @@ static void add_network(report_page *p, report_run *r)
         *tcp == '0' || strcmp(report_run_key(r, "comm.tcp_byte"), "0") == 0;
 
     if (strtod(tally_json_text_at(r->given, "ranks"), NULL) >= ranks)
-        report_give(p, r, "ranks", "all", "(all ranks)");
+        add(p, r, "ranks", "all", "(all ranks)");
     if (!report_is_simulated(r)) {
-        report_give(p, r, "hosts", report_format(p, "%d", ranks),
-                    report_format(p, "-n %d", ranks));
-        report_give(p, r, "comm", "real", "(not simulated)");
+        add(p, r, "hosts", report_format(p, "%d", ranks),
+            report_format(p, "-n %d", ranks));
+        add(p, r, "comm", "real", "(not simulated)");
         return;
     }
-    report_give(p, r, "hosts", report_format(p, "%g", ranks / node), NULL);
-    report_give(p, r, "ranks-per-host", report_format(p, "%g", node),
-                node > 1 ? NULL : "");
-    report_give(p, r, "link",
-                report_format(p, "%g%s,%g%s%s", mbit < 999.9 ? mbit : mbit / 1000,
-                              mbit < 999.9 ? "mbit" : "gbit",
-                              us < 999.9 ? us : us / 1000, us < 999.9 ? "us" : "ms",
-                              is_rdma ? ",rdma"
-                              : *tcp  ? ",tcp"
-                                      : ""),
-                NULL);
+    add(p, r, "hosts", report_format(p, "%g", ranks / node), NULL);
+    add(p, r, "ranks-per-host", report_format(p, "%g", node), node > 1 ? NULL : "");
+    add(p, r, "link",
+        report_format(p, "%g%s,%g%s%s", mbit < 999.9 ? mbit : mbit / 1000,
+                      mbit < 999.9 ? "mbit" : "gbit", us < 999.9 ? us : us / 1000,
+                      us < 999.9 ? "us" : "ms",
+                      is_rdma ? ",rdma"
+                      : *tcp  ? ",tcp"
+                              : ""),
+        NULL);
 }
 
 void report_read_given(report_page *p, report_run *r)
@@ -111,7 +110,7 @@ void report_read_given(report_page *p, report_run *r)
     r->stored = split(p, r->used);
     r->given = json_object();
     r->words = json_object();
-    report_give(p, r, "strategy", "allreduce", "");
+    add(p, r, "strategy", "allreduce", "");
     json_object_foreach(typed, name, value)
     {
         if (json_object_get(flags, name)) /* its keys follow */
@@ -119,14 +118,14 @@ void report_read_given(report_page *p, report_run *r)
                                   tally_json_text_at(flags, name));
         if (!tally_config_field_is_of(name, ignored) &&
             (!strstr(name, ".seed") || tally_config_field_is_of(name, "data")))
-            report_give(p, r, name, json_string_value(value), words);
+            add(p, r, name, json_string_value(value), words);
     }
     add_network(p, r);
     json_object_foreach(r->stored, name, value)
     {
         if (strncmp(name, "comm.", 5) == 0 &&
             !tally_config_field_is_of(name + 5, "ranks node alpha beta seed"))
-            report_give(p, r, name, json_string_value(value), NULL);
+            add(p, r, name, json_string_value(value), NULL);
     }
     report_read_recorded(p, r);
     if (r->title) set(p, r->given, REPORT_TITLE, r->title);
@@ -152,6 +151,24 @@ static bool is_derived(const report_run *a, const report_run *b, const char *nam
     return strncmp(name, "attack.", 7) == 0 && differs(a, b, "attack");
 }
 
+/* options: a list; "*": any. */
+static bool was_given_otherwise(const report_run *a, const report_run *b,
+                                const char *options)
+{
+    const char *name;
+    json_t *value;
+
+    json_object_foreach(a->given, name, value)
+    {
+        if (!report_is_recorded(name) &&
+            (*options == '*' || tally_config_field_is_of(name, options)) &&
+            !json_equal(value, json_object_get(b->given, name)) &&
+            !report_given_agrees(a, b, name, false))
+            return true;
+    }
+    return false;
+}
+
 bool report_given_agrees(const report_run *a, const report_run *b, const char *name,
                          bool counts_derived)
 {
@@ -159,7 +176,12 @@ bool report_given_agrees(const report_run *a, const report_run *b, const char *n
 
     if (counts_derived || !differs(a, b, name)) return !differs(a, b, name);
     if (strcmp(name, REPORT_TITLE) == 0) return false;
-    if (report_is_recorded(name)) return report_recorded_is_derived(a, b, name);
+    if (report_is_recorded(name)) {
+        const char *causes = report_recorded_causes(a, b, name);
+
+        return !causes || was_given_otherwise(a, b, causes) ||
+               was_given_otherwise(b, a, causes);
+    }
     if (is_derived(a, b, name)) return true;
     if (json_object_get(a->manifest, "flags") && json_object_get(b->manifest, "flags"))
         return false;

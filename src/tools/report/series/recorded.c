@@ -4,7 +4,6 @@
  * Each fact is kept among the given options, under a name that begins with REPORT_RECORDED. */
 
 #include "data/json.h"
-#include "plan/request/names.h"
 #include "tools/report/page.h"
 #include "tools/report/series/series.h"
 
@@ -13,19 +12,15 @@
 #include <string.h>
 #include <xxhash.h>
 
-/* The options from which a difference follows, so that a legend need not name it.  For other facts, any does. */
-static const char *const causes[][2] = {
-    {"model",   "model data adapter start task pipeline freeze game environment"},
-    {"data",    "model data adapter start task shards validate"                 },
-    {"machine", ""                                                              },
-};
-
 static void add(report_page *p, report_run *r, const char *name, const char *value,
                 const char *words)
 {
-    if (*value)
-        report_give(p, r, report_format(p, REPORT_RECORDED "%s", name), value,
-                    report_format(p, "(%s)", words));
+    if (!*value) return;
+    name = report_format(p, REPORT_RECORDED "%s", name);
+    p->memory.failed |=
+        json_object_set_new(r->given, name, json_string_nocheck(value)) ||
+        json_object_set_new(r->words, name,
+                            json_string_nocheck(report_format(p, "(%s)", words)));
 }
 
 static void add_checksum(report_page *p, report_run *r, const char *name,
@@ -75,24 +70,6 @@ void report_read_recorded(report_page *p, report_run *r)
                                : report_format(p, "%s per host", on_host));
 }
 
-/* options: a list; NULL: any. */
-static bool was_given_otherwise(const report_run *a, const report_run *b,
-                                const char *options)
-{
-    const char *name;
-    json_t *value;
-
-    json_object_foreach(a->given, name, value)
-    {
-        if (!report_is_recorded(name) &&
-            (!options || tally_config_field_is_of(name, options)) &&
-            !json_equal(value, json_object_get(b->given, name)) &&
-            !report_given_agrees(a, b, name, false))
-            return true;
-    }
-    return false;
-}
-
 /* Whether job b fills hosts of the same size as the smaller job a. */
 static bool extends(const report_run *a, const report_run *b)
 {
@@ -102,23 +79,24 @@ static bool extends(const report_run *a, const report_run *b)
            report_given_ranks(a) <= on_host;
 }
 
-bool report_recorded_is_derived(const report_run *a, const report_run *b,
-                                const char *name)
+const char *report_recorded_causes(const report_run *a, const report_run *b,
+                                   const char *name)
 {
-    const char *options = NULL;
-
     if (!json_object_get(a->given, name) || !json_object_get(b->given, name))
-        return true; /* it is unknown */
+        return NULL;
     name += strlen(REPORT_RECORDED);
-    if (strcmp(name, "placement") == 0) return extends(a, b) || extends(b, a);
+    if (strcmp(name, "placement") == 0)
+        return extends(a, b) || extends(b, a) ? NULL : "";
     /* The seed chooses the rows on which the initial weights are evaluated. */
     if (strcmp(name, "initial") == 0 &&
         strcmp(report_run_option(a, "seed"), report_run_option(b, "seed")) != 0)
-        return true;
+        return NULL;
     if (strcmp(name, "transport") == 0 &&
         report_has_one_node(a) != report_has_one_node(b))
-        return true;
-    for (size_t i = 0; i < sizeof causes / sizeof *causes; i++)
-        if (strcmp(name, causes[i][0]) == 0) options = causes[i][1];
-    return was_given_otherwise(a, b, options) || was_given_otherwise(b, a, options);
+        return NULL;
+    if (strcmp(name, "model") == 0)
+        return "model data adapter start task pipeline freeze game environment";
+    if (strcmp(name, "data") == 0)
+        return "model data adapter start task shards validate";
+    return strcmp(name, "machine") == 0 ? "" : "*";
 }

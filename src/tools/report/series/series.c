@@ -94,12 +94,6 @@ const char *report_words_of(report_page *p, size_t k, const char *except)
     return text;
 }
 
-bool report_is_baseline(const report_page *p, size_t k)
-{
-    return report_is_one_host(p, k) &&
-           report_color_of_run(&p->runs[k]) == PLOT_ALLREDUCE;
-}
-
 const char *report_omitted(report_page *p, report_set runs, const char *reason)
 {
     const char *text = "";
@@ -146,6 +140,26 @@ static const char *name_series(report_page *p, size_t k)
                          strcmp(hosts, "1") == 0 ? "" : "s");
 }
 
+/* The keys of an option that varies do not count.  Runs that the user has named need no legend of options. */
+static bool are_related(report_page *p)
+{
+    size_t options = 0, named = 0;
+    const char *name;
+    json_t *value;
+
+    json_object_foreach(p->varied, name, value)
+    {
+        const int n = (int)strcspn(name, ".");
+
+        options +=
+            !report_is_recorded(name) &&
+            !(name[n] && json_object_get(p->varied, report_format(p, "%.*s", n, name)));
+    }
+    for (size_t k = 0; k < p->count; k++)
+        named += p->runs[k].title != NULL;
+    return options <= MAX_LEGEND_OPTIONS || named == p->count;
+}
+
 void report_find_series(report_page *p)
 {
     const char *name;
@@ -169,7 +183,7 @@ void report_find_series(report_page *p)
                     p->memory.failed |=
                         json_object_set_nocheck(p->varied, name, value) != 0;
         }
-    p->are_related = json_object_size(p->varied) <= MAX_LEGEND_OPTIONS;
+    p->are_related = are_related(p);
     for (report_set left = report_all(p); left;) {
         const size_t first = report_first(left);
         const report_set runs = left & report_runs_like(p, first, "");
@@ -183,5 +197,4 @@ void report_find_series(report_page *p)
         }
         left &= ~runs;
     }
-    report_find_sweeps(p);
 }

@@ -18,10 +18,6 @@ static inline bool report_is_recorded(const char *name)
     return strncmp(name, REPORT_RECORDED, strlen(REPORT_RECORDED)) == 0;
 }
 
-/* words: for a legend; NULL for "--name value". */
-void report_give(report_page *p, report_run *r, const char *name, const char *value,
-                 const char *words);
-
 /* Sets r->stored, r->given and r->words, whose names are options, their keys ("trainer.bits"), "hosts",
  * "ranks-per-host" and "link". */
 void report_read_given(report_page *p, report_run *r);
@@ -36,13 +32,14 @@ bool report_given_agrees(const report_run *a, const report_run *b, const char *n
 /* Adds the model, the checksum of the data, the hosts and other facts of the folder to r->given. */
 void report_read_recorded(report_page *p, report_run *r);
 
-/* Whether a difference in such a fact follows from the options, or is unknown. */
-bool report_recorded_is_derived(const report_run *a, const report_run *b,
-                                const char *name);
+/* The options from which a difference in such a fact follows, so that a legend need not name it; "*" for
+ * any.  NULL if the difference does not count, as when a run has not recorded the fact. */
+const char *report_recorded_causes(const report_run *a, const report_run *b,
+                                   const char *name);
 
 /* ---- series.c ---- */
 
-/* Sets p->varied, and the series, legend and style of each run. */
+/* Sets p->varied, and the series and legend of each run. */
 void report_find_series(report_page *p);
 
 /* The runs that differ from run k only in the seed and in `except`. */
@@ -57,9 +54,6 @@ const char *report_words_of(report_page *p, size_t k, const char *except);
 
 /* The name of run k's series, for a table that has a column of hosts. */
 const char *report_name_without_hosts(report_page *p, size_t k);
-
-/* One host with an ordinary optimizer, which is the base of speedups. */
-bool report_is_baseline(const report_page *p, size_t k);
 
 /* "Omitted (REASON): a, b. ", or "" for no run. */
 const char *report_omitted(report_page *p, report_set runs, const char *reason);

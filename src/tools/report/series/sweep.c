@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { MAX_CURVES = 8 };
+enum { MAX_CURVES = 5 };
 
 void report_summarize(report_page *p, report_set runs, const double *by,
                       const double *x, const double *y, plot_series *s)
@@ -207,7 +207,7 @@ static void use_series(const report_page *p, report_sweep *s)
     s->line_count = s->count;
 }
 
-/* The runs of each line that have less than its most hosts, if there are too many curves to tell apart. */
+/* The runs of each line that have fewer hosts than its largest, if there are too many curves to tell apart. */
 static report_set find_hidden(const report_page *p, const report_sweep *s)
 {
     report_set shown = 0;
