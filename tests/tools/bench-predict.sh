@@ -80,6 +80,12 @@ said = subprocess.run([sys.argv[1], *train.split(), "--dry-run"], text=True, cap
 for seconds in json.loads(tally(f"{train} --quiet --json"))["seconds"], float(re.search(r"expected time: (\S+) s", said)[1]):
     assert abs(20e-3 * step / seconds - 1) < 0.25, (step, seconds)
 
+# A strategy that needs more epochs has the speedup of its whole run, as in a dry run.
+flags = "--data digits --hosts 16 --link 1gbit,50us"
+for row in rows(flags)[:3]:
+    said = subprocess.run([sys.argv[1], "train", *flags.split(), "--strategy", row["strategy"], "--dry-run"], text=True, capture_output=True).stderr
+    assert abs(row["speedup"] / float(re.search(r"\(speedup (\S+)\)", said)[1]) - 1) < 0.15, (row, said)
+
 # A run file is predicted as its options are, and nothing is written.
 folder = pathlib.Path(sys.argv[2])
 (folder / "job.ini").write_text(tally(f"train {JOB} --output unwritten --checkpoint-every 5 --log-every 2 --hosts 2 --dry-run"))

@@ -217,7 +217,7 @@ PYTHON
 # The same exchanges by formula and on the clock of sim.
 links=alpha=2e-05,beta=3e-09
 "$TALLY" bench predict --net sim:$links --data digits --bare --compute 1e-3 --ranks 1,2,16 --codec bf16 --json \
-    --bucket 100000 >"$work/formula" 2>"$work/err" || fail "bench predict: $(cat "$work/err")"
+    --bucket 100000 --epochs 10 >"$work/formula" 2>"$work/err" || fail "bench predict: $(cat "$work/err")"
 weights=$(sed 's/.*"weights":\([0-9]*\).*/\1/' "$work/formula")
 real=$("$TALLY" bench exchange --comm sim:ranks=1 --sizes 8 --repeats 1 --json | grep -c F64)
 for exchange in allreduce:algorithm={ring,halving} vote; do # each alone: links are idle

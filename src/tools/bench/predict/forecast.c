@@ -54,17 +54,28 @@ static const cli_column *choose_columns(bench_predictor *b, cli_style style)
     return b->columns;
 }
 
-/* A full-batch trainer makes many more passes over the data, so its throughput is no speedup. */
+/* Samples count less in a run that needs more epochs than one host.  A full-batch trainer's epochs do not compare. */
+static double speedup_of(const bench_predictor *b, const bench_step *s)
+{
+    const bench_step *base = &b->one_host;
+
+    if (!s->cost.workers) return (double)NAN;
+    return s->samples / base->samples *
+           (s->epochs > 0 && base->epochs > 0 ? base->epochs / s->epochs : 1);
+}
+
 double bench_rank_row(bench_predictor *b, const bench_cluster *c, const bench_step *s,
                       int ranks)
 {
-    if (!s->cost.workers) return (double)NAN;
-    if (s->samples > b->best.samples) {
+    const double speedup = speedup_of(b, s);
+
+    if (speedup > b->best_speedup) {
         b->best = *s;
+        b->best_speedup = speedup;
         b->best_ranks = ranks;
         b->best_cluster = c;
     }
-    return s->samples / b->one_host;
+    return speedup;
 }
 
 /* A speedup follows the compute time.  If it is given, the larger part of a step decides. */
@@ -72,7 +83,7 @@ json_t *bench_conclusion(const bench_predictor *b)
 {
     const bench_step *s = &b->best;
 
-    if (!(s->samples / b->one_host > 0)) return NULL;
+    if (!(b->best_speedup > 0)) return NULL;
     const int nodes = bench_network_of(b->best_cluster, b->best_ranks).nodes;
     const char *link = nodes > 1 ? b->best_cluster->name : NULL;
     const int count = nodes > 1 ? nodes : b->best_ranks;
@@ -81,10 +92,10 @@ json_t *bench_conclusion(const bench_predictor *b)
     snprintf(basis, sizeof basis, "--compute is %s",
              cli_words_seconds(b->plan.compute, time));
     return json_sprintf("Fastest is %s: %sspeedup %s on %d %s%s%s%s, if %s.", s->name,
-                        s->samples > b->one_host ? "" : "no gain, ",
-                        TALLY_DIGITS(s->samples / b->one_host, 3), count,
-                        auto_host_word(nodes), tally_text_plural((uint64_t)count),
-                        link ? " at " : "", link ? link : "",
+                        b->best_speedup > 1 ? "" : "no gain, ",
+                        TALLY_DIGITS(b->best_speedup, 3), count, auto_host_word(nodes),
+                        tally_text_plural((uint64_t)count), link ? " at " : "",
+                        link ? link : "",
                         !b->plan.is_compute_given || s->compute > s->step / 2 ? basis
                         : s->work > s->step / 4 ? "--threads is right"
                                                 : "--link is right");
@@ -162,8 +173,10 @@ static void write_rows(bench_predictor *b, size_t link, int ranks)
     const bench_cluster *c = &b->clusters[link];
     bench_step rows[BENCH_METHODS_MAX];
     const int count = bench_steps(&b->plan, c, ranks, rows);
+    double speedup = 0;
 
     for (int k = 0; k < count; k++) {
+        speedup = fmax(speedup, speedup_of(b, &rows[k]));
         write_row(b, link, ranks, &rows[k], rows[0].samples);
         note_row(b, c, ranks, &rows[k]);
     }
@@ -172,7 +185,7 @@ static void write_rows(bench_predictor *b, size_t link, int ranks)
                    "warning: they share %.0f samples, so %.0f of them have none",
                    b->plan.batch, ranks - b->plan.batch);
     /* A server that computes is never slower than one rank. */
-    if (count && ranks > b->base_ranks && rows[0].samples <= 1.05 * b->one_host)
+    if (ranks > b->base_ranks && speedup <= 1.05)
         bench_note(b, c, ranks,
                    "warning: no speedup, since a single %s is about as fast, or faster",
                    b->base_ranks > 1 ? "host" : "rank");

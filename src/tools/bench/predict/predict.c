@@ -187,7 +187,7 @@ static tally_status run(bench_predictor *b)
         strategies_assume_model(&b->strategies, b->plan.job.sizes.weights);
     bench_assume(b, &b->strategies);
     if (b->job->stages > 1) return c->rank == 0 ? bench_predict_pipeline(b) : TALLY_OK;
-    b->one_host = bench_plain_throughput(&b->plan, b->clusters, b->base_ranks);
+    b->one_host = bench_plain_step(&b->plan, b->clusters, b->base_ranks);
     if (!b->job->shows_all)
         return c->rank == 0 ? bench_predict_strategies(b) : TALLY_OK;
     TALLY_TRY(tally_agree(c, check_given_method(b)));

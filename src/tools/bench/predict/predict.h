@@ -40,10 +40,11 @@ typedef struct bench_predictor {
     bench_cluster clusters[STRATEGIES_MAX_LINKS]; /* which differ only in the link */
     cli_sizes ranks;                              /* for which it predicts, ascending */
     json_t *notes;                                /* owned: an array of strings */
-    json_t *plans;   /* owned: an array of choices of --strategy auto */
-    int base_ranks;  /* of one host; 1 if no row has a second host */
-    double one_host; /* their samples per second: the base of every speedup */
-    bench_step best; /* of the rows so far */
+    json_t *plans;       /* owned: an array of choices of --strategy auto */
+    int base_ranks;      /* of one host; 1 if no row has a second host */
+    bench_step one_host; /* their step: the base of every speedup */
+    bench_step best;     /* of the rows so far */
+    double best_speedup;
     int best_ranks;
     const bench_cluster *best_cluster;
     auto_timings first_timings;

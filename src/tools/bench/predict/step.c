@@ -177,14 +177,19 @@ static tally_status predict_planned(const bench_plan *p, const bench_cluster *c,
     bench_plan sized = *p;
 
     row.request = &request;
-    if (p->strong) return predict_as_is(p, c, ranks, &row, s);
-    if (p->is_compute_given) {
+    if (!p->strong && p->is_compute_given) {
         o.batch = (uint64_t)ceil(p->batch / fmax((double)o.accumulate, 1));
-        return predict_as_is(p, c, ranks, &row, s);
+    } else if (!p->strong) {
+        sized.batch = (double)(o.batch * o.accumulate);
+        sized.compute = compute_of_share(p, sized.batch / p->batch);
     }
-    sized.batch = (double)(o.batch * o.accumulate);
-    sized.compute = compute_of_share(p, sized.batch / p->batch);
-    return predict_as_is(&sized, c, ranks, &row, s);
+    TALLY_TRY(predict_as_is(&sized, c, ranks, &row, s));
+    if (p->methods.request->resolved->steps) return TALLY_OK;
+    s->epochs = planned->steps
+                    ? (double)(planned->steps * planned->batch * planned->accumulate) *
+                          s->cost.workers / (double)p->job.samples
+                    : (double)planned->epochs;
+    return TALLY_OK;
 }
 
 static plan_facts facts_on(const bench_plan *p, const bench_cluster *c, int ranks)
@@ -343,13 +348,13 @@ static tally_status predict_row(const bench_plan *p, const bench_cluster *c, int
     return predict(p, c, ranks, m, s);
 }
 
-double bench_plain_throughput(const bench_plan *p, const bench_cluster *c, int ranks)
+bench_step bench_plain_step(const bench_plan *p, const bench_cluster *c, int ranks)
 {
     const bench_method *m =
         p->methods.at + p->methods.at[0].is_given; /* the first preset */
     bench_step s;
 
-    return predict(p, c, ranks, m, &s) ? (double)NAN : s.samples;
+    return predict(p, c, ranks, m, &s) ? (bench_step){.samples = (double)NAN} : s;
 }
 
 static int by_samples(const void *a, const void *b)

@@ -60,6 +60,8 @@ typedef struct bench_step {
     int workers;    /* the ranks that compute */
     int stages;     /* as from strategies_count_stages */
     double batch;   /* samples of a worker */
+    double
+        epochs; /* that tally train derives; 0: the steps are given, or there is no plan */
     step_cost cost;
     auto_choice choice; /* of the strategy's search */
     bool is_given, has_local_steps, is_lockstep;
@@ -101,8 +103,8 @@ strategies_row bench_row_of(const bench_step *s, const bench_cluster *c, int ran
 int bench_steps(const bench_plan *p, const bench_cluster *c, int ranks,
                 bench_step steps[BENCH_METHODS_MAX]);
 
-/* The samples per second of all-reduce on so many ranks; NAN if it has no prediction. */
-double bench_plain_throughput(const bench_plan *p, const bench_cluster *c, int ranks);
+/* A step of all-reduce on so many ranks; its samples are NAN if it has no prediction. */
+bench_step bench_plain_step(const bench_plan *p, const bench_cluster *c, int ranks);
 
 /* Returns TALLY_OPTION if the given method is not among them. */
 tally_status bench_steps_check(const bench_plan *p, const bench_cluster *c, int ranks);

@@ -46,7 +46,7 @@ strategies_figures strategies_figures_of(const strategies_row *row);
     "layer group of pdadmm divide the samples, and also exchange unquantized sums.\n"
 
 #define STRATEGIES_SPEEDUP_NOTE                                                        \
-    "speedup counts samples per second, so ADMM has none; to compare whole runs, use tally bench train"
+    "speedup: samples per second, less extra epochs (ADMM has none); tally bench train compares accuracy"
 
 typedef struct strategies_table {
     const strategies_job *job;
