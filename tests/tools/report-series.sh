@@ -94,7 +94,7 @@ train long/run --steps 1500 --log-every 1
 sed -i -E '/^\{"step":701,"name":"train\/current_loss"/s/"value":[^}]*/"value":9.0/' long/run/metrics.jsonl
 
 # Equal command lines, but for the seed.
-mkdir model data placement machine plugin clock many
+mkdir model data placement nodes machine plugin extended clock many
 write_table() { awk -v k="$1" 'BEGIN { print "a,y"; for (i = 0; i < 200; i++) print i % 7 ",c" i % k }' >table.csv; }
 from_files() {
     "$TALLY" train --data table.csv --label y --model file:path=net.txt --steps 12 --threads 1 --quiet --seed "$1" \
@@ -105,13 +105,18 @@ printf 'dense out=4\ntanh\ndense\n' >net.txt && from_files 3 model/other
 printf 'dense out=4\nrelu\ndense\n' >net.txt
 for seed in 1 2; do
     from_files $seed model/same$seed
-    for folder in data placement machine plugin clock; do cp -r model/same$seed $folder; done
+    for folder in data placement nodes machine plugin extended clock; do cp -r model/same$seed $folder; done
 done
 from_files 3 clock/other --hosts 1
+from_files 3 extended/other --steps 4 # its warmup is that of fewer steps
+for run in extended/{other,same2}; do
+    "$TALLY" train --resume "$run" --steps 12 --quiet 2>err || fail "$run: $(cat err)"
+done
 sed -i 2s/c0/c1/ table.csv && from_files 3 data/other
-for folder in placement machine plugin; do cp -r model/same1 $folder/other; done
+for folder in placement nodes machine plugin; do cp -r model/same1 $folder/other; done
 for run in placement/*; do edit_manifest "$run" 's/"ranks": 1,/"ranks": 2,/'; done
 edit_manifest placement/other 's/"ranks_on_node_0": 1/"ranks_on_node_0": 2/'
+edit_manifest nodes/other 's/"nodes": 1/"nodes": 2/'
 edit_manifest machine/other 's/"machine": "/&another /'
 edit_manifest plugin/other 's/^  "ranks": 1,/& "plugins": [{"path": "own.py", "xxh3": "0123456789abcdef"}],/'
 for ((i = 0; i < 70; i++)); do
@@ -122,8 +127,8 @@ mkdir -p nested/{2,8} && cp -r hosts/allreduce2-s? nested/2 && cp -r hosts/allre
 "$TALLY" report a=b=nested Vote=hosts/vote8-s{1,2} --plots plots/named -o named.md 2>err || fail "names: $(cat err)"
 "$TALLY" report hosts -o hosts.html 2>err || fail "$(cat err)"
 
-for runs in model data placement machine plugin clock many attacks bits hosts teams batches links old long grid jitter nets cells \
-    keys scaled unscaled methods; do
+for runs in model data placement nodes machine plugin extended clock many attacks bits hosts teams batches links old \
+    long grid jitter nets cells keys scaled unscaled methods; do
     "$TALLY" report $runs --plots "plots/$runs" -o $runs.md 2>err || fail "$runs: $(cat err)"
 done
 python3 -B "$here/report-series.py" || fail "the series"

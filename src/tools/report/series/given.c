@@ -105,7 +105,7 @@ void report_read_given(report_page *p, report_run *r)
 {
     json_t *flags = json_object_get(r->manifest, "flags"), *value;
     json_auto_t *typed = split(p, flags ? flags : r->used);
-    const char *name, *words = NULL;
+    const char *name, *words = NULL, *resolved = "";
 
     r->stored = split(p, r->used);
     r->given = json_object();
@@ -123,11 +123,14 @@ void report_read_given(report_page *p, report_run *r)
     add_network(p, r);
     json_object_foreach(r->stored, name, value)
     {
+        if (!tally_config_field_is_of(name, ignored) && !strstr(name, ".seed") &&
+            !tally_config_field_is_of(name, "data model"))
+            resolved = report_format(p, "%s %s", resolved, json_string_value(value));
         if (strncmp(name, "comm.", 5) == 0 &&
             !tally_config_field_is_of(name + 5, "ranks node alpha beta seed"))
             add(p, r, name, json_string_value(value), NULL);
     }
-    report_read_recorded(p, r);
+    report_read_recorded(p, r, resolved);
     if (r->title) set(p, r->given, REPORT_TITLE, r->title);
 }
 

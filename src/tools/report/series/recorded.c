@@ -4,6 +4,7 @@
  * Each fact is kept among the given options, under a name that begins with REPORT_RECORDED. */
 
 #include "data/json.h"
+#include "run/checkpoint/description.h"
 #include "tools/report/page.h"
 #include "tools/report/series/series.h"
 
@@ -38,11 +39,13 @@ static void add_text(report_page *p, report_run *r, const char *key)
     add(p, r, key, text, text);
 }
 
-void report_read_recorded(report_page *p, report_run *r)
+void report_read_recorded(report_page *p, report_run *r, const char *options)
 {
     const json_t *plugins = json_object_get(r->manifest, "plugins");
-    const double initial = report_run_last(r, "initial/loss");
-    const char *sums = "none", *method = report_method(p, r),
+    const double initial = report_run_last(r, "initial/loss"),
+                 hosts = report_run_number(r, "nodes");
+    const char *sums = "none", *threads = report_run_option(r, "threads"),
+               *method = report_method(p, r),
                *on_host =
                    report_format(p, "%g", report_run_number(r, "ranks_on_node_0"));
 
@@ -50,6 +53,7 @@ void report_read_recorded(report_page *p, report_run *r)
         sums = report_format(p, "%s %s", sums,
                              tally_json_text_at(json_array_get(plugins, i), "xxh3"));
     add_checksum(p, r, "plug-ins", sums);
+    add_checksum(p, r, "options", options);
     add_checksum(p, r, "model",
                  report_format(p, "%s%s%s", report_run_option(r, "model"),
                                report_run_option(r, "base_hash"),
@@ -64,6 +68,10 @@ void report_read_recorded(report_page *p, report_run *r)
     if (strcmp(report_run_key(r, "comm.clock"), "flops") != 0)
         add_text(p, r, "machine");
     if (report_is_simulated(r)) return;
+    add(p, r, "threads", threads, report_format(p, "threads: %s", threads));
+    if (hosts > 0)
+        add(p, r, "nodes", report_format(p, "%g", hosts),
+            hosts > 1 ? report_format(p, "%g hosts", hosts) : "one host");
     add_text(p, r, "transport");
     add(p, r, "placement", on_host,
         report_has_one_node(r) ? "on one host"
@@ -79,6 +87,11 @@ static bool extends(const report_run *a, const report_run *b)
            report_given_ranks(a) <= on_host;
 }
 
+static bool is_resumed(const report_run *r)
+{
+    return json_array_size(json_object_get(r->manifest, TALLY_RESUMES_KEY)) > 0;
+}
+
 const char *report_recorded_causes(const report_run *a, const report_run *b,
                                    const char *name)
 {
@@ -87,9 +100,17 @@ const char *report_recorded_causes(const report_run *a, const report_run *b,
     name += strlen(REPORT_RECORDED);
     if (strcmp(name, "placement") == 0)
         return extends(a, b) || extends(b, a) ? NULL : "";
-    /* The seed chooses the rows on which the initial weights are evaluated. */
-    if (strcmp(name, "initial") == 0 &&
-        strcmp(report_run_option(a, "seed"), report_run_option(b, "seed")) != 0)
+    if (strcmp(name, "nodes") == 0) /* the placement names any other difference */
+        return report_given_ranks(a) == report_given_ranks(b) &&
+                       json_equal(json_object_get(a->manifest, "ranks_on_node_0"),
+                                  json_object_get(b->manifest, "ranks_on_node_0"))
+                   ? ""
+                   : NULL;
+    /* The seed chooses the held-out rows, and thus the initial loss and some derived options.  A resume may
+     * have changed the options, however. */
+    if (strcmp(report_run_option(a, "seed"), report_run_option(b, "seed")) != 0 &&
+        (strcmp(name, "initial") == 0 ||
+         (strcmp(name, "options") == 0 && !is_resumed(a) && !is_resumed(b))))
         return NULL;
     if (strcmp(name, "transport") == 0 &&
         report_has_one_node(a) != report_has_one_node(b))

@@ -55,6 +55,17 @@ report_set report_runs_like(const report_page *p, size_t k, const char *except)
     return like;
 }
 
+/* What stands for a series that no option tells apart. */
+static const char *name_default(report_page *p, size_t k)
+{
+    const char *strategy = tally_json_text_at(p->runs[k].given, "strategy");
+
+    if (json_object_get(p->varied, "attack") && !*report_attack(&p->runs[k]))
+        return "no attack";
+    return strcmp(strategy, "allreduce") != 0 ? strategy
+                                              : report_method(p, &p->runs[k]);
+}
+
 /* A user's name stands for all that its runs share. */
 static bool needs_words(const report_page *p, const report_run *r, const char *name)
 {
@@ -85,7 +96,7 @@ const char *report_words_of(report_page *p, size_t k, const char *except)
             words = report_format(p, "%s %s", report_flag(p, name),
                                   tally_json_text_at(r->given, name));
         last = words;
-        if (!*text && report_is_recorded(name)) text = report_method(p, r);
+        if (!*text && report_is_recorded(name)) text = name_default(p, k);
         if (*words == '-' && tally_config_field_is_of(name, "strategy codec") &&
             (!strchr(name, '.') || strchr(words, ':')))
             words = strchr(words, ' ') + 1; /* a method needs no flag */
@@ -104,18 +115,10 @@ const char *report_omitted(report_page *p, report_set runs, const char *reason)
     return *text ? report_format(p, "Omitted (%s): %s. ", reason, text) : "";
 }
 
-/* What stands for a series whose options are all defaults. */
-static const char *name_default(report_page *p, size_t k)
-{
-    return json_object_get(p->varied, "attack") ? "no attack"
-                                                : report_method(p, &p->runs[k]);
-}
-
 /* A single run also has its name, which the tables show, unless hosts tell it apart or the name is a path. */
 const char *report_name_without_hosts(report_page *p, size_t k)
 {
-    const bool is_described =
-        p->runs[k].title || (p->are_related && json_object_size(p->varied));
+    const bool is_described = p->runs[k].title || p->are_related;
     const int others = report_count(p->series[k]) - 1;
     const char *words = is_described ? report_words_of(p, k, "hosts") : "";
 

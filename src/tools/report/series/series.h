@@ -29,8 +29,9 @@ bool report_given_agrees(const report_run *a, const report_run *b, const char *n
 
 /* ---- recorded.c ---- */
 
-/* Adds the model, the checksum of the data, the hosts and other facts of the folder to r->given. */
-void report_read_recorded(report_page *p, report_run *r);
+/* Adds the model, the checksum of the data, the hosts and other facts of the folder to r->given.
+ * options: the resolved values of those that can change a result. */
+void report_read_recorded(report_page *p, report_run *r, const char *options);
 
 /* The options from which a difference in such a fact follows, so that a legend need not name it; "*" for
  * any.  NULL if the difference does not count, as when a run has not recorded the fact. */
