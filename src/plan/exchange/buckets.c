@@ -20,9 +20,6 @@ static bool overlaps_muon(const tally_config *o)
 {
     const bool averages_halves =
         tally_spec_provides(&tally_codec_family, o->codec, "half_precision") &&
-        tally_family_has_built_in(
-            &tally_codec_family,
-            tally_spec_member(&tally_codec_family, o->codec)->name) &&
         tally_config_is_default("aggregate", o->aggregate);
 
     return tally_spec_provides(&tally_rule_family, o->rule, "muon_matrices") &&

@@ -58,7 +58,7 @@ static void choose_one_bit(recipe *r)
     set_key(r, "exchange.zero", "coin", reason);
     set_key(r, "exchange.tie", "coin", reason);
     if (r->has[CAP_text_encoder] &&
-        !recipe_uses(r, "adapter model.backbone penalty estimator"))
+        !recipe_uses(r, "adapter model.backbone penalty estimator aggregate"))
         set_key(r, "exchange.table", "rows", "a batch uses few token embeddings");
 }
 
@@ -137,7 +137,6 @@ static void choose_replies(recipe *r)
     if (r->has[CAP_matrix_owners] && tally_derived_find(r->settings, "exchange.form"))
         set_key(r, "exchange.back", "coded", "its update returns in 4 bits");
     else if (recipe_uses(r, "codec") &&
-             (r->has[CAP_accepts_host_sums] || r->has[CAP_half_precision]) &&
              !recipe_uses(r, "exchange.form exchange.bucket aggregate") &&
              !r->has[CAP_summable_messages] && !r->has[CAP_per_tensor_messages] &&
              !r->has[CAP_per_sender_messages])

@@ -14,10 +14,10 @@ def load_plugin(path: str | os.PathLike[str]) -> None:
     docs/plugins.md has the methods of a Python compressor and aggregation rule.  A compressor may also have:
 
         distortion(n)  a bound on the relative squared error.  Up to 2^-5 the run gets the defaults of all-reduce;
-                       up to 2^-14 with 16 bits a value, also compressed replies, as fp16 does
+                       up to 2^-14 with 16 bits a value, those of fp16
         summable       True: the messages are floats that an all-reduce may add
-        brings         implied options, such as "rule=sgd" (tally/option.h).  With "provides accepts_host_sums" it
-                       gets slices of a host's sum in place of each rank's gradient
+        brings         lines of properties, and of implied options such as "rule=sgd" (tally/option.h).  The recipe
+                       reads or sets the option ``k`` of largest_values, and ``block`` and ``scale`` of scaled_signs
 
     Metrics count the actual bytes, and predictions use ``max_size``.  With error feedback a rank decodes its own
     message once more.  ``size`` and ``max_size`` may declare ``ranks``, ``name`` and ``shape``.  Estimates of time

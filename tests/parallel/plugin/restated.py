@@ -29,6 +29,7 @@ def read_sparse(message, kept, n):
 
 class TopK:
     """The largest values."""
+    brings = "provides largest_values accepts_host_sums"
 
     def __init__(self, k=0.01):
         self.k = k
@@ -41,6 +42,25 @@ class TopK:
 
     def decode(self, message, n):
         return read_sparse(message, math.ceil(self.k * n), n)
+
+
+class Sign:
+    brings = "provides scaled_signs accepts_host_sums\nif scale=norm provides rms_scale\nrule=sgd"
+
+    def __init__(self, block=4096, scale="mean"):
+        self.block, self.power = block, 2 if scale == "norm" else 1
+
+    def size(self, n):
+        return 8 * math.ceil(n / 64) + 4 * math.ceil(n / self.block)
+
+    def encode(self, values):
+        blocks = np.split(abs(values).astype(float), range(self.block, values.size, self.block))
+        scales = np.float32([np.mean(block ** self.power) ** (1 / self.power) for block in blocks])
+        return np.packbits(np.pad(values < 0, (0, -values.size % 64))).tobytes() + scales.tobytes()
+
+    def decode(self, message, n):
+        scales = np.frombuffer(message, np.float32, offset=8 * math.ceil(n / 64)).repeat(self.block)[:n]
+        return np.where(np.unpackbits(np.frombuffer(message, np.uint8), count=n), -scales, scales)
 
 
 class Threshold:
@@ -71,5 +91,5 @@ class Krum:
         return rows[distances[:, :len(rows) - self.f - 1].sum(axis=1).argmin()]
 
 
-compressors = {"my_topk": TopK, "my_threshold": Threshold}
+compressors = {"my_topk": TopK, "my_sign": Sign, "my_threshold": Threshold}
 aggregates = {"my_median": Median, "my_krum": Krum}
