@@ -18,6 +18,33 @@
 #include <stdlib.h>
 #include <string.h>
 
+static bool has_two_clocks(const report_run *r)
+{
+    const report_column *c = report_run_column(r, "clock_changed");
+
+    for (size_t i = 0; c && i < c->count; i++)
+        if (c->value[i] > 0) return true;
+    return false;
+}
+
+/* Seconds on two clocks have no sum. */
+static void drop_times(report_run *r)
+{
+    size_t columns = 0, entries = 0;
+
+    for (report_column *c = r->columns; c < r->columns + r->column_count; c++)
+        if (strstr(c->name, "seconds")) {
+            free(c->row);
+            free(c->value);
+        } else
+            r->columns[columns++] = *c;
+    for (size_t i = 0; i < r->entry_count; i++)
+        if (!strstr(r->entries[i].name, "seconds"))
+            r->entries[entries++] = r->entries[i];
+    r->column_count = columns;
+    r->entry_count = entries;
+}
+
 static tally_status read_metrics(report_run *r)
 {
     char path[TALLY_PATH_MOST], where[TALLY_PATH_MOST];
@@ -41,6 +68,7 @@ static tally_status read_metrics(report_run *r)
                 report_run_add_line(r, where, text + at, (size_t)(end - text) - at));
         at = (size_t)(end - text) + 1;
     }
+    if (has_two_clocks(r)) drop_times(r);
     return TALLY_OK;
 }
 

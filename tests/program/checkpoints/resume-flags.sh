@@ -301,4 +301,25 @@ ended=$(nested steps <out)/$(field final_model_xxh3 <out)
 ((${ended%/*} < 2000)) || fail "the cycles did not end the run: $ended"
 train --resume run
 [[ $(nested steps <out)/$(field final_model_xxh3 <out) == "$ended" ]] || fail "it went on after $ended: $(<out)"
+
+# ---- a simulation continues, and the seconds of two clocks are not added ----
+
+is_timed() { "$TALLY" report run --format markdown | grep -Eq "\| $1 \| [0-9]"; }
+small=(--data digits --model softmax --steps 2)
+begin "${small[@]}" --hosts 3 --ranks-per-host 2 --link 1mbit,50us
+train --resume run --steps 4
+has comm "$(nested comm <first)" "a resumed simulation"
+train --resume run --steps 6 --hosts 2
+has comm 'sim:ranks=4,*node=2,*beta=8e-06,*' "other hosts"
+train --resume run --steps 8 --ranks-per-host 1 --link 1gbit,50us
+has comm 'sim:ranks=2,*node=1,*beta=8e-09,*' "another link"
+is_timed simulated || fail "a resumed simulation has no time"
+train --resume run --steps 10 --comm auto
+! is_timed measured || fail "simulated seconds count as measured"
+for clock in "--comm auto" "--hosts 2 --comm.clock cpu"; do
+    # shellcheck disable=SC2086
+    begin "${small[@]}" $clock
+    train --resume run --steps 4 --comm sim:ranks=2
+    ! is_timed simulated || fail "the seconds of $clock count as those of the model"
+done
 finish

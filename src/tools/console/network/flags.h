@@ -60,6 +60,11 @@ tally_status cli_network_simulate(const cli_network *n, settings *request);
 /* The same, but on real ranks --link replaces the measurement of the links, as in tally launch. */
 tally_status cli_network_apply(const cli_network *n, settings *request);
 
+/* The same for a resumed run, whose communicator was `stored`, in a process without a launcher.
+ * Unless --comm is given, a simulation continues, and the flags change only what they name. */
+tally_status cli_network_resume(const cli_network *n, const char *stored,
+                                settings *request);
+
 /* Selects the simulator, with the CPU clock unless another is given. */
 tally_status cli_network_use_cpu_clock(const cli_network *n, settings *request);
 
