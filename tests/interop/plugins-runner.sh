@@ -50,6 +50,41 @@ END
 own=(--plugin restated.py --compression my_topk --aggregate my_median)
 runner 2 "${own[@]}" program.py || fail "the runner: $(<out)"
 runner 2 "${own[@]}" --strategy allreduce --group-size 1 program.py || fail "groups: $(<out)"
+cat >veto.py <<'END'
+class Veto:
+    coordinatewise = True
+
+    def combine(self, rows):
+        return rows.min(axis=0)
+
+
+aggregates = {"veto": Veto}
+END
+cat >vote.py <<'END'
+import sys, numpy as np, tally, tally.torch, torch
+torch.distributed.init_process_group("gloo")
+x = torch.tensor([[1., 1, -1, -1], [1, -1, 1, 1], [1, 1, 1, -1]])[torch.distributed.get_rank()]
+options, expected = {"strategy": "vote", "aggregate": "veto"}, [1, -1, -1, -1]
+model = torch.nn.Linear(4, 1, bias=False)
+torch.nn.init.zeros_(model.weight)
+optimizer = torch.optim.SGD(model.parameters(), lr=1)
+if sys.argv[1] == "runner":
+    model = torch.nn.parallel.DistributedDataParallel(model)
+else:
+    tally.load_plugin("veto.py")
+    gradient = x.numpy().copy()
+    tally.Exchange({"w": (4,)}, **options).mean([gradient])
+    assert np.sign(gradient).tolist() == expected, gradient
+    own = tally.DistOptimizer({"w": np.zeros(4, np.float32)}, **options)
+    own.step({"w": x.numpy()}, lr=0.1)
+    assert np.sign(-own.finish()["w"]).tolist() == expected
+    optimizer = tally.torch.DistributedOptimizer(optimizer, named_parameters=model.named_parameters(), **options)
+model(x).sum().backward()
+optimizer.step()
+assert (-next(model.parameters())[0]).sign().tolist() == expected, list(model.parameters())
+END
+runner 3 --plugin veto.py --strategy vote --aggregate veto --group-size 1 vote.py runner || fail "the runner's vote: $(<out)"
+runner 3 vote.py library || fail "the vote of a program: $(<out)"
 echo 'TopK.encode = lambda self, values: 1 / 0' >>restated.py
 ! runner 2 "${own[@]}" program.py && grep -q "compressor my_topk: ZeroDivisionError" out || fail "an exception: $(<out)"
 finish

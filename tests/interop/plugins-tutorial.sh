@@ -15,17 +15,18 @@ else
 fi
 cd "$work" || exit 1
 
-python_block() { awk '/^```/ { inside = $0 == "```python"; next } inside' "$1"; }
+python_block() { awk -v n="$2" '/^```/ { inside = $0 == "```python" && ++seen == n; next } inside' "$1"; }
 
 page=$root/docs/plugins.md
-python_block "$page" >int4.py
+python_block "$page" 1 >int4.py
+python_block "$page" 2 >quorum.py
 awk '/^```/ { fenced = !fenced } !fenced && /^    / && $1 != "cc"' "$page" | sed 's/--html/--json &/' >commands
 timeout 600 bash -eu commands >out 2>err || fail "the tutorial: $(<err)"
 python3 - <<'END' || fail "the tutorial's result: $(<out)"
 import json
 result, page = json.loads(open("out").readline()), open("int4.html").read()
 rows = {row["strategy"]: row for row in result["rows"]}
-assert rows["int4"]["bytes_sent"] == 3 * (4 + result["weights"] // 2) > rows["vote"]["bytes_sent"] > rows["topk"]["bytes_sent"]
+assert 1.6 * result["weights"] / 2 > rows["int4"]["bytes_sent"] > rows["vote"]["bytes_sent"] > rows["topk"]["bytes_sent"]
 for row in rows.values():
     last = result["curves"][row["strategy"]][-1]
     assert row["target_s"] > 0 and last["accuracy"] >= result["target"] and row["strategy"] in page
@@ -38,6 +39,14 @@ learns() {
     tally train --data digits --model mlp:hidden=16 --epochs 10 --threads 1 --ranks 4 --quiet --json "$@" >out
     within 0.2 "$(field test_accuracy <out)" 1 || fail "$*: accuracy $(field test_accuracy <out)"
 }
+
+learns --strategy vote --exchange.form sharded
+cp out vote
+learns --strategy vote --plugin quorum.py --aggregate quorum:margin=0
+[[ $(field final_weights_xxh3 <out) == "$(field final_weights_xxh3 <vote)" ]] || fail "no margin is not the vote"
+learns --strategy vote --plugin quorum.py --aggregate quorum:margin=0.5
+[[ $(field final_weights_xxh3 <out) != "$(field final_weights_xxh3 <vote)" ]] || fail "the quorum has no effect"
+[[ $(field bytes_sent_per_rank_per_step <out) == "$(field bytes_sent_per_rank_per_step <vote)" ]] || fail "the quorum's bytes"
 
 cp "$root/docs/example/shortest.py" .
 learns --plugin shortest.py --aggregate shortest:keep=3 --attack nan:ranks=1

@@ -23,7 +23,9 @@ equal() { [[ $2 == [0-9a-f]* && $2 == "$3" ]] || fail "$1: $2, expected $3"; }
 # restates COMMAND...: it has the same result without the prefix my_.
 restates() { equal "$*" "$(result "$@" --plugin restated.py)" "$(result "${@//my_/}")"; }
 
-restates train --compression my_topk:k=0.1 --exchange.back full # the default of a plug-in
+restates train --compression my_topk:k=0.1 --exchange.back full
+restates train --compression my_topk:k=0.1
+restates train --compression my_topk:k=0.005 --comm sim:ranks=12,node=2
 restates train_on_mpi --compression my_topk --bucket 1
 restates train --compression my_topk --compression.k 0.2 --exchange gather:back=coded
 restates train --compression my_topk --strategy async
@@ -31,9 +33,26 @@ restates train --compression my_topk --strategy diloco --exchange gather --mix.e
 restates train --compression my_topk:k=0.1 --aggregate median --attack bit_flip:ranks=1
 restates train --aggregate my_median --optimizer adamw --attack sign_flip:ranks=1
 equal "variable sizes" "$(result train --compression my_threshold --plugin=restated.py)" \
-    "$(result train --compression threshold:threshold=0.0625,most=1 --exchange.back full)"
+    "$(result train --compression threshold:threshold=0.0625,most=1)"
 equal "whole rows" "$(result train --aggregate my_krum --optimizer adamw --attack alie:ranks=1 --bucket 1 --plugin restated.py)" \
     "$(result train --aggregate krum:f=1 --optimizer adamw --attack alie:ranks=1 --exchange gather:form=all)"
+
+# The derived recipe is the built-in's too.
+derived() { "$TALLY" train --data digits --model mlp:hidden=32 --epochs 3 --threads 1 --hosts 7 "$@"; }
+restates derived --compression my_topk
+restates derived --compression my_sign
+
+# The sign of the sum is the majority.
+for words in "--hosts 4" "--hosts 3 --exchange.zero skip --exchange.tie zero --exchange.form all" \
+    "--hosts 4 --ranks-per-host 2 --exchange.form server" "--hosts 3 --ranks-per-host 3 --exchange.form sharded"; do
+    # shellcheck disable=SC2086
+    equal "the vote with $words" "$(result derived $words --strategy vote --aggregate my_sum --plugin restated.py)" \
+        "$(result derived $words --strategy vote)"
+done
+equal "the vote on MPI" "$(result train_on_mpi --strategy vote --aggregate my_median --plugin restated.py --bucket 1)" \
+    "$(result train_on_mpi --strategy vote --exchange.form sharded --bucket 1)"
+expect 2 "needs a coordinatewise rule" train --strategy vote --aggregate my_krum --plugin restated.py
+expect 2 "needs each ballot" train --exchange vote:form=hier --aggregate median
 expect 2 "needs form=all" train --aggregate my_krum --exchange gather:form=sharded --plugin restated.py
 
 # ---- the other commands ----
@@ -45,7 +64,7 @@ exchange() { "$TALLY" bench exchange --comm sim:ranks=3 --exchange gather --size
 "$TALLY" bench exchange --plugin restated.py --comm sim:ranks=2 --sizes 16KiB --repeats 1 >out
 grep -q "gather.*my_topk" out || fail "bench exchange has no row for a plugin: $(<out)"
 "$TALLY" bench train "${job[@]}" --plugin restated.py --comm sim:ranks=3 --rounds 1 --csv \
-    --compare my_topk:k=0.01,allreduce:exchange=gather,exchange.back=full,compression=topk:k=0.01 >out
+    --compare my_topk:k=0.01,allreduce:exchange=gather,compression=topk:k=0.01 >out
 # A time is a difference of readings of the simulated clock, so 0 may have a rounding error.
 [[ $(grep topk out | sed -E 's/.*k=0.01"*,//; s/[0-9.]+e-1[5-9]/0/g' | uniq -c) == *" 2 "* ]] || fail "bench train: $(<out)"
 "$TALLY" tune "${job[@]}" "${own[@]}" --comm sim:ranks=2 --together 2 --vary compression.k=0.01..0.5 --trials 2 \

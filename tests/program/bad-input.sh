@@ -14,7 +14,7 @@ done
 expect 2 "implied by --codec sign. cannot be used with --trainer admm; use --trainer lockstep" ranks 2 train --trainer admm --codec sign
 expect 2 "precision int8 cannot be used with --trainer admm; .* remove --precision" ranks 2 train --trainer admm --precision int8
 expect 2 "codec sign cannot be used with --exchange vote; use --exchange gather, or remove --codec" ranks 2 train --exchange vote --codec sign
-expect 2 "vote:aggregate=median: .*aggregate median .*use --exchange gather" ranks 2 bench train --compare vote:aggregate=median
+expect 2 "powersgd:aggregate=median: .*aggregate median .*use --exchange gather" ranks 2 bench train --compare powersgd:aggregate=median
 expect 2 "dir is required" ranks 2 train --data idx
 expect 3 "is not a folder" ranks 2 train --data "idx:dir=$work/nowhere"
 expect 2 "validate" ranks 2 train --validate 100000

@@ -41,7 +41,7 @@ const char *majority_optimizer(const recipe *r)
     const tally_aggregate_ops *rule = (const void *)plan_choice(r, "aggregate")->member;
 
     if (!rule || !rule->robust || !r->has[CAP_synchronous] || recipe_uses(r, "mix") ||
-        r->has[CAP_momentum_correction])
+        r->has[CAP_momentum_correction] || r->has[CAP_signs_only])
         return NULL;
     return r->has[CAP_selects_one_vector] &&
                    !tally_implied_default(plan_choice(r, "model")->member, "rule").at

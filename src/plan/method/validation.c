@@ -59,21 +59,24 @@ bool tally_conflict_find(const tally_selection *s, tally_conflict *conflict)
 
 /* ---- the option that would resolve it ---- */
 
-/* The first member for option c that would read or provide `word`, or NULL. */
+/* A member for option c that would read or provide `word`, or NULL: the one that the subject implies, or the first. */
 static const tally_about *first_with(const tally_choice *c, tally_verb verb,
-                                     tally_substring word)
+                                     tally_substring word, const tally_choice *subject)
 {
     const tally_family *family = tally_settings_family(c->option->name);
-    const tally_about *member;
+    const tally_substring implied = tally_implied_default(
+        &(tally_about){.brings = subject->declaration}, c->option->name);
+    const tally_about *member, *found = NULL;
 
     for (size_t i = 0; family && (member = tally_family_at(family, i)); i++) {
         TALLY_SCOPED char *text = NULL;
 
-        if (!tally_traits_declare(c->option->name, false, member, NULL, &text) &&
+        if ((!found || (implied.at && tally_substring_is(implied, member->name))) &&
+            !tally_traits_declare(c->option->name, false, member, NULL, &text) &&
             tally_declaration_has(text, verb, word, member, NULL))
-            return member;
+            found = member;
     }
-    return NULL;
+    return found;
 }
 
 const tally_choice *tally_conflict_remedy(const tally_selection *s,
@@ -88,7 +91,8 @@ const tally_choice *tally_conflict_remedy(const tally_selection *s,
         const tally_choice *c = &s->at[i];
         const bool is_small = c->read && strcmp(c->option->name, "trainer") != 0;
         const tally_about *with =
-            first && !is_small ? NULL : first_with(c, verb, conflict->word);
+            first && !is_small ? NULL
+                               : first_with(c, verb, conflict->word, conflict->subject);
 
         if (!with) continue;
         *member = with;

@@ -55,7 +55,8 @@ static void choose_for_shards(const tally_run *run, batch_weighting *w)
 {
     const tally_selection *s = &((const settings *)run->config)->selection;
 
-    w->weighs_shards = !tally_selection_has(s, "aggregate") &&
+    w->weighs_shards = (!tally_selection_has(s, "aggregate") ||
+                        tally_selection_has(s, "signs_only")) &&
                        !tally_selection_has(s, "estimator") &&
                        !tally_selection_has(s, "federated_rounds");
     w->mix_weighs_shards = tally_selection_has(s, "averaged_rounds");

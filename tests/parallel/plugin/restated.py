@@ -82,6 +82,13 @@ class Median:
         return np.median(rows, axis=0)
 
 
+class Sum:
+    coordinatewise = True
+
+    def combine(self, rows):
+        return rows.sum(axis=0)
+
+
 class Krum:
     def __init__(self, f=1):
         self.f = f
@@ -92,4 +99,4 @@ class Krum:
 
 
 compressors = {"my_topk": TopK, "my_sign": Sign, "my_threshold": Threshold}
-aggregates = {"my_median": Median, "my_krum": Krum}
+aggregates = {"my_median": Median, "my_sum": Sum, "my_krum": Krum}

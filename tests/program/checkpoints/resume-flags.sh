@@ -307,8 +307,9 @@ train --resume run
 is_timed() { "$TALLY" report run --format markdown | grep -Eq "\| $1 \| [0-9]"; }
 small=(--data digits --model softmax --steps 2)
 begin "${small[@]}" --hosts 3 --ranks-per-host 2 --link 1mbit,50us
+comm=$(nested options comm <out)
 train --resume run --steps 4
-has comm "$(nested comm <first)" "a resumed simulation"
+has comm "$comm" "a resumed simulation"
 train --resume run --steps 6 --hosts 2
 has comm 'sim:ranks=4,*node=2,*beta=8e-06,*' "other hosts"
 train --resume run --steps 8 --ranks-per-host 1 --link 1gbit,50us
