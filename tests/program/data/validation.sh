@@ -64,7 +64,7 @@ classify "${ranked[@]}" --output three >/dev/null || fail "three ranks"
 "$TALLY" train --resume three --epochs 4 --quiet --json >resumed || fail "resume without a launcher"
 [[ -n $whole && $(field final_weights_xxh3 <resumed) == "$whole" ]] || fail "$whole, resumed: $(cat resumed)"
 expect 8 "resume with --validate 0.1" "$TALLY" train --resume three --validate 40
-expect 0 "^1 rank on" "$TALLY" train --resume three --epochs 5 --batch-size 96
+expect 0 "^1 rank on" "$TALLY" train --resume three --epochs 5 --batch-size 96 --comm auto
 
 # The name of a source is refused beside a folder of that name, but not for a run that has begun.
 mkdir digits && cp table.csv digits/train.csv

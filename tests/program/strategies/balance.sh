@@ -96,7 +96,7 @@ ends_with resumed 32x16x8x8
 [ "$(train "${local_steps[@]}" "${equal[@]}" --batch-shares resumed | field final_model_xxh3)" = \
     "$(field final_model_xxh3 <second)" ] || fail "a resumed run is not repeated"
 "$TALLY" eval resumed >/dev/null || fail "eval"
-expect 0 "virtual ranks have no speed" "$TALLY" train --resume run1 --steps 70
+expect 0 "virtual ranks have no speed" "$TALLY" train --resume run1 --comm auto --steps 70
 train "${unequal[@]}" --balance --steps 3 >/dev/null || fail "three steps"
 expect 7 "not finite" train "${unequal[@]}" --balance --lr 1e9
 

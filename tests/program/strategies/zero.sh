@@ -38,7 +38,7 @@ grep -q '"format": 1,' moved/checkpoints/step-000000000020/manifest.json || fail
 [ "$("$TALLY" eval three --json | field accuracy)" = "$(field test_accuracy <<<"$sharded")" ] || fail "eval"
 "$TALLY" eval three/best >/dev/null || fail "the best checkpoint"
 "$TALLY" train --init-from three --steps 1 --quiet || fail "--init-from"
-expect 0 "new state for: optimizer" "$TALLY" train --resume three --batch-size 96 --steps 30 --optimizer momentum
+expect 0 "new state for: optimizer" "$TALLY" train --resume three --comm auto --batch-size 96 --steps 30 --optimizer momentum
 
 # More buckets than inboxes.
 large=(--data digits --model mlp:hidden=2600x2600 --batch-size 2 --steps 2 --threads 1 --quiet --json)
