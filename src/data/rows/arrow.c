@@ -6,6 +6,7 @@
 #include "data/rows/column_file.h"
 #include "data/rows/partitions.h"
 
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -24,6 +25,32 @@ static size_t count_at(const json_t *object, const char *key)
     return (size_t)json_integer_value(json_object_get(object, key));
 }
 
+/* ---- the idle process ---- */
+
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+static tally_python idle;
+static _Atomic bool keeps_idle;
+
+static void swap_with_idle(tally_python *p)
+{
+    const tally_python given = *p;
+
+    pthread_mutex_lock(&lock);
+    if (keeps_idle || !given.child) {
+        *p = idle;
+        idle = given;
+    }
+    pthread_mutex_unlock(&lock);
+}
+
+void tally_arrow_reuse_process(bool reuses)
+{
+    __attribute__((cleanup(tally_python_close))) tally_python last = {0};
+
+    keeps_idle = reuses;
+    if (!reuses) swap_with_idle(&last);
+}
+
 /* ---- a file ---- */
 
 static void close_file(tally_arrow_reader *r)
@@ -37,6 +64,7 @@ static void close_file(tally_arrow_reader *r)
 void tally_arrow_close(tally_arrow_reader *r)
 {
     close_file(r);
+    if (r->python.child) swap_with_idle(&r->python);
     tally_python_close(&r->python);
     tally_strbuf_close(&r->batch);
 }
@@ -87,6 +115,7 @@ static tally_status open_in_python(tally_arrow_reader *r, const tally_row_reques
     char purpose[400];
 
     snprintf(purpose, sizeof purpose, "%.300s is Parquet or Arrow, which", path);
+    if (!r->python.child) swap_with_idle(&r->python);
     if (!r->python.child) {
         tally_python_close(&r->python);
         TALLY_TRY(tally_python_open(&r->python, &tally_script_arrow, purpose));

@@ -85,6 +85,9 @@ tally_status tally_arrow_next(tally_arrow_reader *r);
 
 void tally_arrow_close(tally_arrow_reader *r);
 
+/* While true, a closed reader leaves its Python process to the next one, of any thread.  false ends that process. */
+void tally_arrow_reuse_process(bool reuses);
+
 /* A new reference to a value that is no list.  A number that is not finite is
  * null.  Returns NULL if memory is short or the value is invalid. */
 json_t *tally_arrow_json(const tally_arrow_column *c, size_t row);

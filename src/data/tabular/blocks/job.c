@@ -74,12 +74,13 @@ static tally_status compute(void *context, tally_strbuf *out)
     const bool is_unlabeled = tally_dense_table_is_unlabeled(t, j->split, &t->schema);
     const tally_row_request request = tally_csv_request(t->options, &t->schema);
     const uint64_t min_bytes = HEAD_BYTES + UNIT_BYTES_PER_COLUMN * t->schema.count;
+    TALLY_SCOPED_ARROW_READER arrow = {0};
     const tally_division d = {t->input[j->split].file,
                               files,
                               tally_max(j->unit_bytes, min_bytes),
                               j->groups_files,
                               &request,
-                              &j->arrow,
+                              &arrow,
                               .is_table = true,
                               .keeps_text_whole = !j->divides_text,
                               .encoding = TALLY_SPLIT_ENCODING(t->options, j->split)};

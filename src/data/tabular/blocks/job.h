@@ -17,8 +17,6 @@
 #include "data/tabular/blocks/dense_table.h"
 #include "data/units/ranges.h"
 
-#include <stdatomic.h>
-
 /* How the units read a column, beyond the schema's JSON. */
 typedef struct tally_column_plan {
     /* The column's base in the frame.  If it is infinite, the value is private, and each unit
@@ -60,10 +58,6 @@ typedef struct tally_table_job {
     tally_block_store *store;
     tally_strbuf sample;      /* rows of this host's units, as they are in the blocks */
     tally_strbuf sample_ends; /* size_t: the byte at which those of each unit end */
-
-    /* The process that has examined the files goes on to read units. */
-    tally_arrow_reader arrow;
-    atomic_bool is_arrow_taken;
     tally_arena memory;
 } tally_table_job;
 
