@@ -141,6 +141,21 @@ def check_probe():
         assert weights(train(f"{name}.parquet")) == EXPECTED, name
 
 
+def check_one_start():
+    """One Python process, without pandas, probes a table and reads all its splits."""
+    about = json.dumps({"info": {"features": {"label": {"_type": "ClassLabel", "names": ["no", "yes"]}}}})
+    table = pa.table({"x": np.arange(120.0), "label": np.arange(120) % 2}, metadata={"huggingface": about})
+    for folder in "fit/site=a", "fit/site=b", "held/site=a":
+        Path(folder).mkdir(parents=True)
+        pq.write_table(table, f"{folder}/part.parquet")
+    python = Path("logging-python").absolute()
+    python.write_text(f'#!/bin/sh\nexec "{sys.executable}" -X importtime "$@" 2>>imports\n')
+    python.chmod(0o755)
+    run("env", f"TALLY_PYTHON={python}", PROGRAM, *"train --data fit --test-data held --label label --steps 1".split())
+    modules = Path("imports").read_text().split()
+    assert (modules.count("pyarrow.parquet.core"), modules.count("pandas")) == (1, 0)
+
+
 def check_predictions():
     def predict(path, *launcher):
         lines = run(*launcher, PROGRAM, "predict", "colors", path).stdout.splitlines()[1:]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import atexit
 import base64
 import collections
 import functools
@@ -184,13 +185,19 @@ def encode_numbers(array: Any, code: int) -> list:
 
 def encode_bytes(array: Any) -> list:
     array.validate(full=True)
-    _, offsets, values = pyarrow.concat_arrays([array.cast(pyarrow.large_binary())]).buffers()  # only the slice
+    large = array if types.is_large_string(array.type) else array.cast(pyarrow.large_binary())  # imports compute
+    _, offsets, values = pyarrow.concat_arrays([large]).buffers()  # only the slice
     return [null_flags(array), offsets, values or b""]
 
 
 def int64_scalar(value: int) -> Any:
     """To convert a Python object, pyarrow imports pandas, which can take a second."""
     return pyarrow.Array.from_buffers(pyarrow.int64(), 1, [None, pyarrow.py_buffer(struct.pack("q", value))])[0]
+
+
+def string_array(texts: list) -> Any:
+    buffers = map(pyarrow.py_buffer, encode_texts(texts)[1:])
+    return pyarrow.Array.from_buffers(pyarrow.large_string(), len(texts), [None, *buffers])
 
 
 def encode_ticks(array: Any) -> list:
@@ -213,7 +220,7 @@ def encode_digits(array: Any) -> list:
 def encode_classes(array: Any, names: Any) -> list:
     from pyarrow import compute
 
-    return encode_bytes(names.take(compute.if_else(compute.less(array, 0), None, array)))
+    return encode_bytes(names.take(compute.if_else(compute.less(array, int64_scalar(0)), pyarrow.NA, array)))
 
 
 def encode_lists(array: Any, code: int) -> list:
@@ -296,7 +303,8 @@ class Reader:
             self.add(name, lambda array, encode=encode: encode(decode(array)), [{**column, "type": code}])
         for name, value in partitions.items():
             if name.lower() not in map(str.lower, kinds):
-                self.add(name, lambda batch, value=value: encode_digits(pyarrow.repeat(value, len(batch))),
+                text = pyarrow.NA if value is None else string_array([value])[0]
+                self.add(name, lambda batch, text=text: encode_bytes(pyarrow.repeat(text, len(batch))),
                          [{"name": name, "type": TEXT}])
         return {"columns": self.columns, "classes": classes}
 
@@ -342,7 +350,7 @@ class Reader:
 
         number, item = number_type(kind), item_type(kind)
         if classes:
-            return TEXT, functools.partial(encode_classes, names=pyarrow.array(classes))
+            return TEXT, functools.partial(encode_classes, names=string_array(classes))
         if number is not None:
             return number, functools.partial(encode_numbers, code=number)
         if is_string(kind):
@@ -389,3 +397,4 @@ def handle(request: dict) -> dict:
 
 
 reader = Reader()
+atexit.register(os._exit, 0)  # the parent waits, and unloading the modules takes 20 ms
