@@ -28,7 +28,7 @@
 #include "run/setup/stages.h"
 #include "tools/bench/contender.h"
 #include "tools/bench/entries.h"
-#include "tools/bench/scaling/subset.h"
+#include "tools/bench/runner/subset.h"
 #include "tools/console/json.h"
 #include "tools/console/plugin/flag.h"
 #include "tools/console/sizes.h"

@@ -29,7 +29,7 @@
 #include "tools/bench/html/html.h"
 #include "tools/bench/page.h"
 #include "tools/bench/ranking.h"
-#include "tools/bench/scaling/subset.h"
+#include "tools/bench/runner/subset.h"
 #include "tools/console/json.h"
 #include "tools/console/plugin/flag.h"
 #include "tools/console/sizes.h"

@@ -8,7 +8,7 @@
 
 #include "plan/plan.h"
 #include "plan/request/names.h"
-#include "tools/bench/scaling/subset.h"
+#include "tools/bench/runner/subset.h"
 #include "tools/console/sizes.h"
 #include "tools/tune/tune.h"
 #include "train/trainer.h"

@@ -7,7 +7,7 @@
 #include "run/health/reproducibility.h"
 #include "tools/bench/compare.h"
 #include "tools/bench/predict/methods.h"
-#include "tools/bench/scaling/subset.h"
+#include "tools/bench/runner/subset.h"
 
 #include <string.h>
 

@@ -20,7 +20,7 @@
 #include "tools/bench/candidate.h"
 #include "tools/bench/html/html.h"
 #include "tools/bench/rounds.h"
-#include "tools/bench/scaling/subset.h"
+#include "tools/bench/runner/subset.h"
 #include "tools/bench/strategies/nap.h"
 #include "tools/bench/strategies/table.h"
 #include "tools/console/plugin/flag.h"

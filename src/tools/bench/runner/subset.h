@@ -1,7 +1,7 @@
 /* subset.h — work on the first hosts of a job, while its other ranks sleep. */
 
-#ifndef TALLY_TOOLS_BENCH_SCALING_SUBSET_H
-#define TALLY_TOOLS_BENCH_SCALING_SUBSET_H
+#ifndef TALLY_TOOLS_BENCH_RUNNER_SUBSET_H
+#define TALLY_TOOLS_BENCH_RUNNER_SUBSET_H
 
 #include "tally/run.h"
 

@@ -2,7 +2,7 @@
  *
  * A rank that waits in MPI polls, which would slow down the ranks that are measured. */
 
-#include "tools/bench/scaling/subset.h"
+#include "tools/bench/runner/subset.h"
 
 #include "base/status.h"
 #include "comm/collective/blocking.h"
