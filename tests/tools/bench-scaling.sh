@@ -70,7 +70,7 @@ expect 2 "at most 4096" "$TALLY" bench scaling "${job[@]}" --hosts 5000
 expect 2 "either --link" "$TALLY" bench scaling "${job[@]}" --link 1gbit,1ms --comm sim:beta=1e-9
 expect 2 "does not use --out" "$TALLY" bench scaling "${job[@]}" --output "$work/run"
 expect 2 "expected one strategy" "$TALLY" bench scaling "${job[@]}" --baseline vote,async
-expect 2 "on 1 host (see --baseline)" "$TALLY" bench scaling "${job[@]}" --pipeline 2
+expect 2 "1 host (see --baseline)" "$TALLY" bench scaling "${job[@]}" --pipeline 2
 expect 3 "cannot write the page" "$TALLY" bench scaling "${job[@]}" --html "$work/nowhere/page.html"
 
 # ---- real ranks ----

@@ -335,7 +335,7 @@ expect 2 "did you mean optimizers" "$TALLY" bench kernel --only optimizer
 expect 2 "matmul=0 is not in" "$TALLY" bench predict --matmul 0
 expect 2 "rate is not key=value" "$TALLY" bench train --compare vote:rate
 expect 2 "async: trainer server: servers=2 of 1 rank" "$TALLY" bench train --comm self --compare async --trainer.servers 2
-expect 2 "does not use --out" "$TALLY" bench train --out "$work/run"
+expect 2 "does not use --trace" "$TALLY" bench train --trace "$work/run.json"
 expect 2 "does not use --strategy" "$TALLY" bench train --strategy vote
 expect 2 "at least two" "$TALLY" bench train --steps 1
 expect 2 "exclude each other" "$TALLY" bench train --json --csv

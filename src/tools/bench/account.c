@@ -44,6 +44,8 @@ typedef struct reading {
 
 /* Looks at a run after each of its steps. */
 typedef struct meter {
+    step_hook hook;
+    double seconds; /* of all steps so far */
     const bench_target *target;
     json_t *curve;
     bool is_whole, finishes;
@@ -149,12 +151,12 @@ static tally_status after_round(meter *m, tally_run *run)
     return TALLY_OK;
 }
 
-static tally_status after_step(tally_run *run, const tally_score *score, double rate,
-                               bool stop)
+static tally_status after_step(void *context, const step_event *event)
 {
-    meter *m = run->observer.context;
+    meter *m = context;
+    tally_run *run = event->run;
 
-    TALLY_TRY(run_hooks_call(run, score, rate, stop));
+    m->seconds = run->spent.steps;
     if (!run->enough && !m->is_whole && !(m->arrival.there > 0) &&
         (bench_rounds_end_at(&m->rounds, run->step) || run->step == run->steps))
         return after_round(m, run);
@@ -329,14 +331,22 @@ static bench_account join(const record *all, int size)
     return sum;
 }
 
+static tally_status call_hooks(tally_run *run, const tally_score *score, double rate, bool stop)
+{
+    return run_hooks_call(run, score, rate, stop);
+}
+
+/* ADMM does not overlap its iterations once after_step is replaced, so a run can be scored or stopped
+ * after each of them. */
 static tally_status train(tally_run *run, meter *m)
 {
-    run->after_step = after_step;
-    run->observer.context = m;
-    tally_status status = tally_run_train(run);
+    m->hook = (step_hook){after_step, m};
+    run_hooks_add(run, &m->hook);
+    if (m->target || m->stop) run->after_step = call_hooks;
+    const tally_status status = tally_run_train(run);
 
     run->after_step = run_hooks_call;
-    run->observer.context = NULL;
+    run_hooks_remove(run, &m->hook);
     return status == TALLY_STOPPED && run->enough ? TALLY_OK : status;
 }
 
@@ -365,6 +375,7 @@ tally_status bench_account_take(tally_run *run, bench_extent extent,
 
     TALLY_TRY(tally_gather_new(run->comm, &mine, sizeof mine, &all));
     *account = join(all, run->comm->size);
+    account->seconds = m.seconds;
     account->away = join_away(run, all);
     account->messages = account->away * messages_per_byte(all, run->comm->size);
     return TALLY_OK;

@@ -22,6 +22,7 @@ enum {
 /* Of all ranks.  All but the arrival is of whole rounds after the first, which allocates
  * memory.  Without local steps, a round is a step. */
 typedef struct bench_account {
+    double seconds; /* of all steps, on this rank */
     double step; /* seconds, mean over the ranks that measure its parts; rank 0's where
                     nobody does */
     double part[BENCH_PARTS]; /* seconds of it, means over the same ranks, together not

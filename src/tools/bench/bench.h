@@ -56,6 +56,7 @@ typedef struct bench_call {
     char *const *words; /* what followed the topic */
     const char *comm;   /* at first the default, on which bad words are reported */
     const char *timeout_words; /* NULL: 600 seconds */
+    const char *output;        /* the folder for the runs; NULL: none */
     bool help, json, csv;
     cli_run_file *run_file; /* keeps its contents; NULL: the bench takes none */
     cli_network network;

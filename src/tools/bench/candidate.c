@@ -8,6 +8,8 @@
 #include "plan/corrections/admm_layout.h"
 #include "plan/method/validation.h"
 #include "plan/plan.h"
+#include "plan/request/names.h"
+#include "run/auto/hosts.h"
 #include "run/internals.h"
 #include "run/plan/request.h"
 #include "tools/bench/compare.h"
@@ -32,6 +34,11 @@ static tally_status skip_growth(settings *request)
 static bool is_not_rate(const char *name)
 {
     return strcmp(name, "rate") != 0;
+}
+
+static bool is_not_output(const char *name)
+{
+    return strcmp(name, "out") != 0;
 }
 
 tally_status bench_keep_recipe(settings *request)
@@ -70,6 +77,12 @@ tally_status bench_candidate_read(bench_candidate *x, const bench_call *call,
             f->text[i] = NULL;
     TALLY_TRY(cli_arguments_read(&call->grammar, call->count, call->words, &x->given));
     TALLY_TRY(cli_network_simulate(&call->network, &x->given));
+    if (call->output) { /* it replaces that of a run file */
+        SCOPED_SETTINGS all = x->given;
+
+        x->given = (settings){0};
+        TALLY_TRY(tally_settings_copy(&x->given, &all, is_not_output));
+    }
     x->entry.first = x->given.count;
     if (entry) TALLY_TRY(bench_compare_set(&x->given, entry));
     x->entry.count = x->given.count - x->entry.first;
@@ -91,7 +104,18 @@ tally_status bench_candidate_open(bench_candidate *x, bench_call *call,
 {
     TALLY_TRY(bench_candidate_read(x, call, entry));
     TALLY_TRY(bench_candidate_resolve(x, call, has_target));
+    if (tally_settings_given(&x->given, "out") ||
+        tally_settings_given(&x->given, "trace"))
+        return TALLY_FAIL(
+            OPTION,
+            "%s does not use the output or trace of a run file; --output DIR keeps the runs",
+            call->topic->command);
     return x->refusal ? TALLY_OK : bench_check_steps(x->given.resolved);
+}
+
+uint64_t bench_candidate_seed(const bench_candidate *x)
+{
+    return x->refusal ? 0 : x->given.resolved->seed;
 }
 
 const char *bench_candidate_outcome(tally_status status)
@@ -141,31 +165,47 @@ static tally_status quantize_admm(settings given, const tally_comm *c, tally_run
     return tally_run_set(run, "trainer.quantize", "change");
 }
 
+/* The folder records the run as `tally train` would have been given it. */
+static tally_status set_folder(const bench_candidate *x, const char *folder,
+                               const tally_comm *c, tally_run *run)
+{
+    TALLY_TRY(tally_run_set(run, "out", folder));
+    if (tally_spec_provides(&tally_comm_family, x->given.resolved->comm,
+                            "simulated_ranks"))
+        TALLY_TRY(set_count(run, "comm.ranks", (uint64_t)c->size));
+    return request_keep_flags(run_settings(run));
+}
+
 /* steps 0: as the options say. */
 static tally_status open_run(const bench_candidate *x, tally_comm *c, uint64_t round,
-                             uint64_t steps, tally_run *run)
+                             uint64_t steps, const char *folder, tally_run *run)
 {
     TALLY_TRY(request_hand_over(&x->given, run, NULL));
     TALLY_TRY(set_count(run, "seed", x->given.resolved->seed + round));
     if (steps) TALLY_TRY(set_count(run, "steps", steps));
     TALLY_TRY(quantize_admm(x->given, c, run));
+    if (folder) TALLY_TRY(set_folder(x, folder, c, run));
     return tally_run_open(run, c);
 }
 
 tally_status bench_candidate_open_run(const bench_candidate *x, tally_comm *c,
-                                      uint64_t round, tally_run *run)
+                                      uint64_t round, const char *folder,
+                                      tally_run *run)
 {
     if (x->refusal) tally_error_restore(&x->reason);
     TALLY_TRY(tally_agree(
         c, x->refusal ? x->refusal : tally_settings_check(&x->given, c->size, false)));
-    return open_run(x, c, round, 0, run);
+    return open_run(x, c, round, 0, folder, run);
 }
 
 tally_status bench_candidate_start(const bench_candidate *x, tally_comm *c,
-                                   uint64_t round, bench_extent *extent, tally_run *run)
+                                   uint64_t round, const char *folder,
+                                   bench_extent *extent, tally_run *run)
 {
-    TALLY_TRY(bench_candidate_open_run(x, c, round, run));
-    if (extent->target) return tally_agree(c, bench_target_check(extent->target, run));
+    TALLY_TRY(bench_candidate_open_run(x, c, round, folder, run));
+    if (auto_is_idle(run)) return TALLY_OK;
+    if (extent->target)
+        return tally_agree(run->comm, bench_target_check(extent->target, run));
     if (extent->finishes) return TALLY_OK;
     extent->steps = x->given.resolved->steps ? x->given.resolved->steps : DEFAULT_STEPS;
     const bench_rounds rounds = bench_rounds_of(run);
@@ -173,5 +213,5 @@ tally_status bench_candidate_start(const bench_candidate *x, tally_comm *c,
 
     if (run->steps >= needed) return TALLY_OK;
     tally_run_close(run);
-    return open_run(x, c, round, needed, run);
+    return open_run(x, c, round, needed, NULL, run);
 }

@@ -7,6 +7,7 @@
 #include "plan/request/settings.h"
 #include "tools/bench/account.h"
 #include "tools/bench/bench.h"
+#include "tools/bench/compare.h"
 
 /* Shared by the ranks of a process. */
 typedef struct bench_candidate {
@@ -30,6 +31,9 @@ tally_status bench_candidate_read(bench_candidate *x, const bench_call *call,
 tally_status bench_candidate_resolve(bench_candidate *x, bench_call *call,
                                      bool has_target);
 
+/* That of the first round. */
+uint64_t bench_candidate_seed(const bench_candidate *x);
+
 /* A word for a failure that concerns only one candidate; NULL for any other status. */
 const char *bench_candidate_outcome(tally_status status);
 
@@ -37,14 +41,16 @@ const char *bench_candidate_outcome(tally_status status);
 bool bench_candidate_lacks_shared_data(const bench_candidate *x, const tally_run *run,
                                        tally_status status);
 
-/* Opens the run of a round, which is added to the seed.  The caller closes it.  Collective. */
+/* Opens the run of a round, which is added to the seed.  folder may be NULL.  The caller closes the run.
+ * Collective. */
 tally_status bench_candidate_open_run(const bench_candidate *x, tally_comm *c,
-                                      uint64_t round, tally_run *run);
+                                      uint64_t round, const char *folder,
+                                      tally_run *run);
 
 /* Opens the run of a round, but long enough to be measured; sets extent->steps. */
 tally_status bench_candidate_start(const bench_candidate *x, tally_comm *c,
-                                   uint64_t round, bench_extent *extent,
-                                   tally_run *run);
+                                   uint64_t round, const char *folder,
+                                   bench_extent *extent, tally_run *run);
 
 /* Lets a row keep the recipe that it has without --lr, whatever rate it gets. */
 tally_status bench_keep_recipe(settings *request);

@@ -2,6 +2,7 @@
 
 #include "tools/bench/compare.h"
 
+#include "tally/aggregate.h"
 #include "tally/codec.h"
 
 #include "base/declaration.h"
@@ -39,18 +40,30 @@ tally_status bench_compare_next(const char **list, char entry[BENCH_ENTRY_MOST])
     return TALLY_OK;
 }
 
-/* codec: the compressor that the entry names, whose own keys come first; or NULL. */
-static tally_status set_pair(settings *request, const char *entry,
-                             const tally_about *codec, char *pair)
+const char *bench_compare_name(const char *entry, char name[BENCH_ENTRY_MOST])
+{
+    const char *given = strstr(entry, ",name=");
+
+    if (!given) given = strstr(entry, ":name=");
+    if (!given) return entry;
+    given += strlen(",name=");
+    snprintf(name, BENCH_ENTRY_MOST, "%.*s", (int)strcspn(given, ","), given);
+    return *name ? name : entry;
+}
+
+/* member: what the entry names, whose own keys come first; option: the one that holds it. */
+static tally_status set_pair(settings *request, const char *entry, const char *option,
+                             const tally_about *member, char *pair)
 {
     char *equals = strchr(pair, '='), field[TALLY_LABEL_MOST],
-         key[BENCH_ENTRY_MOST + 8];
+         key[BENCH_ENTRY_MOST + 16];
 
     if (!equals)
         return TALLY_FAIL(OPTION, "compare: %s: %s is not key=value", entry, pair);
     *equals = '\0';
-    if (codec && tally_options_find(codec, pair)) {
-        snprintf(key, sizeof key, "codec.%s", pair);
+    if (strcmp(pair, "name") == 0) return TALLY_OK;
+    if (member && tally_options_find(member, pair)) {
+        snprintf(key, sizeof key, "%s.%s", option, pair);
         pair = key;
     }
     if (strcmp(tally_config_field(pair, field), "comm") == 0)
@@ -65,6 +78,13 @@ static tally_status set_pair(settings *request, const char *entry,
     return TALLY_OK;
 }
 
+/* A plug-in's coordinatewise rule is a voting rule.  The built-in ones are meant for gradients. */
+static bool counts_votes(const tally_about *rule)
+{
+    return !tally_family_has_built_in(&tally_aggregate_family, rule->name) &&
+           !((const tally_aggregate_ops *)(const void *)rule)->sums;
+}
+
 tally_status bench_compare_set(settings *request, const char *entry)
 {
     size_t length = strcspn(entry, ":,");
@@ -72,16 +92,23 @@ tally_status bench_compare_set(settings *request, const char *entry)
     char part[BENCH_ENTRY_MOST];
 
     snprintf(part, sizeof part, "%.*s", (int)length, entry);
-    const tally_about *codec = tally_spec_member(&tally_strategy_family, part)
+    const bool is_strategy = tally_spec_member(&tally_strategy_family, part);
+    const tally_about *codec = is_strategy
                                    ? NULL
-                                   : tally_spec_member(&tally_codec_family, part);
+                                   : tally_spec_member(&tally_codec_family, part),
+                      *rule = is_strategy || codec
+                                  ? NULL
+                                  : tally_spec_member(&tally_aggregate_family, part);
+    const char *option = codec ? "codec" : rule ? "aggregate" : "strategy";
 
-    TALLY_TRY(tally_settings_set(request, codec ? "codec" : "strategy", part));
+    if (rule && counts_votes(rule))
+        TALLY_TRY(tally_settings_set(request, "strategy", "vote"));
+    TALLY_TRY(tally_settings_set(request, option, part));
     while (*at) {
         at++;
         length = strcspn(at, ",");
         snprintf(part, sizeof part, "%.*s", (int)length, at);
-        TALLY_TRY(set_pair(request, entry, codec, part));
+        TALLY_TRY(set_pair(request, entry, option, codec ? codec : rule, part));
         at += length;
     }
     return TALLY_OK;

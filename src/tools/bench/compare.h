@@ -16,7 +16,10 @@ enum { BENCH_ENTRY_MOST = 256 };
  * Returns TALLY_OPTION when it is too long. */
 tally_status bench_compare_next(const char **list, char entry[BENCH_ENTRY_MOST]);
 
-/* The strategy of an entry, then its options, as on the command line.  Returns
+/* The value of the entry's key `name`, or else the entry itself. */
+const char *bench_compare_name(const char *entry, char name[BENCH_ENTRY_MOST]);
+
+/* The strategy, compressor or aggregation rule of an entry, then its options, as on the command line.  Returns
  * TALLY_OPTION. */
 tally_status bench_compare_set(settings *request, const char *entry);
 

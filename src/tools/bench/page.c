@@ -4,7 +4,7 @@
 
 #include "tools/bench/fairness/tables.h"
 #include "tools/bench/html/curves.h"
-#include "tools/bench/ranking.h"
+#include "tools/bench/runner/results.h"
 
 #include <math.h>
 

@@ -11,23 +11,27 @@ enum { ROUNDS = 3 };
 /* Seconds to the target; INFINITY: never. */
 static json_t *rank_by_arrival(const double first[ROUNDS], const double other[ROUNDS])
 {
-    static const char names[][BENCH_ENTRY_MOST] = {"first", "other"};
     const double *seconds[] = {first, other};
-    bench_ranking r = {.count = 2, .names = names, .rounds = ROUNDS, .target = true};
+    const bench_fairness fairness = {.target = &(bench_target){.accuracy = 0.9}};
+    bench_row rows[2] = {0};
+    const bench_runner r = {
+        .call = &(bench_call){0}, .fairness = &fairness, .rows = rows, .count = 2};
+    json_auto_t *result = json_object(), *runs = json_pack("[[] []]"),
+                *records = json_pack("[{} {}]");
 
-    expect_ok(bench_ranking_open(&r));
-    for (int k = 0; k < 2; k++)
-        for (int i = 0; i < ROUNDS; i++)
-            r.of[k][i] = (bench_account){
-                .step = 1,
-                .samples = 1,
-                .arrival = {.there = isfinite(seconds[k][i]),
-                            .seconds = seconds[k][i]}
-            };
-    bench_ranking_write(&r, CLI_JSON);
-    json_t *rows = cli_table_take(&r.table);
-    bench_ranking_close(&r);
-    return rows;
+    for (size_t k = 0; k < 2; k++) {
+        rows[k].runs = json_array_get(runs, k);
+        rows[k].record = json_array_get(records, k);
+        for (int i = 0; i < ROUNDS; i++) {
+            json_t *run = json_pack("{s:{} s:i}", "recipe", "reached",
+                                    isfinite(seconds[k][i]) ? 1 : 0);
+
+            bench_set(run, "target_s", seconds[k][i]);
+            json_array_append_new(rows[k].runs, run);
+        }
+    }
+    expect_ok(bench_rank(&r, result));
+    return json_incref(json_object_get(result, "rows"));
 }
 
 static double cell(const json_t *rows, size_t row, const char *key)

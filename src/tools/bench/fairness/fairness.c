@@ -8,6 +8,7 @@
 
 #include "plan/plan.h"
 #include "plan/request/names.h"
+#include "tools/bench/runner/runner.h"
 #include "tools/bench/runner/subset.h"
 #include "tools/console/sizes.h"
 #include "tools/tune/tune.h"
@@ -38,6 +39,8 @@ tally_status bench_fairness_read(bench_fairness *f)
 {
     tune_plan plan = {0};
 
+    TALLY_TRY(
+        cli_sizes_count("rounds", f->round_text, 1, BENCH_MAX_ROUNDS, &f->rounds));
     if (f->vary[0] && !f->trial_text)
         return TALLY_FAIL(OPTION,
                           "--vary needs --trials N, the number of trials for each row");
@@ -54,7 +57,7 @@ static tally_status read_recipe(tally_comm *c, tally_run *run, void *context)
 
     _Static_assert(sizeof r->values == SHARED * sizeof *r->values,
                    "a value for each option");
-    TALLY_TRY(bench_candidate_open_run(r->source, c, 0, run));
+    TALLY_TRY(bench_candidate_open_run(r->source, c, 0, NULL, run));
     tally_config options = *run->options;
     tally_status status = TALLY_OK;
 
@@ -147,16 +150,8 @@ static tally_status adjust(bench_row *row, const bench_recipe *r)
 tally_status bench_row_prepare(bench_row *row, const bench_fairness *f,
                                const bench_recipe *r, tally_comm *c)
 {
-    if (c->rank == 0) row->record = json_object();
-    if (row->candidate->refusal || !(f->same_recipe || f->trials)) return TALLY_OK;
+    if (row->adjusted || row->candidate->refusal || !(f->same_recipe || f->trials))
+        return TALLY_OK;
     TALLY_TRY(tally_agree(c, adjust(row, f->same_recipe ? r : NULL)));
     return f->trials ? bench_row_tune(row, f, c) : TALLY_OK;
-}
-
-void bench_row_close(bench_row *row)
-{
-    if (row->adjusted) bench_candidate_close(row->adjusted);
-    free(row->adjusted);
-    json_decref(row->record);
-    json_decref(row->annotations);
 }

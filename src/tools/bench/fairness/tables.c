@@ -55,6 +55,16 @@ void bench_write_cells(cli_table *t, const json_t *row, const cli_column *column
     }
 }
 
+void bench_print_rows(const json_t *rows, cli_style style, const cli_column *columns)
+{
+    cli_table table;
+
+    cli_table_open(&table, style, columns);
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        bench_write_cells(&table, json_array_get(rows, i), columns);
+    cli_table_close(&table);
+}
+
 /* The first row that has a number there, or NULL. */
 static const json_t *find_number(const json_t *rows, const char *key)
 {

@@ -14,6 +14,8 @@ extern const cli_column bench_record_columns[BENCH_RECORD_COLUMNS + 1];
 /* Writes the values of a row under these columns' keys. */
 void bench_write_cells(cli_table *t, const json_t *row, const cli_column *columns);
 
+void bench_print_rows(const json_t *rows, cli_style style, const cli_column *columns);
+
 /* label: the key of a row's name. */
 void bench_print_records(const json_t *rows, const char *label);
 

@@ -8,16 +8,19 @@
  * which is the first trial.  Without a validation set, a tenth of the training set is held out. */
 
 #include "base/option.h"
+#include "comm/collective/blocking.h"
 #include "plan/method/auto_options.h"
 #include "plan/plan.h"
 #include "plan/request/names.h"
-#include "tools/bench/fairness/fairness.h"
+#include "tools/bench/html/html.h"
+#include "tools/bench/runner/runner.h"
 #include "tools/tune/tune.h"
 #include "train/trainer.h"
 
 #include <inttypes.h>
 #include <math.h>
 #include <stdlib.h>
+#include <string.h>
 
 enum { RANGE_FACTOR = 16 }; /* on each side of the default */
 
@@ -95,16 +98,22 @@ static tally_status make_plan(tune_plan *plan, const bench_fairness *f,
     return plan_resolve(&plan->asked);
 }
 
-static tally_status adopt(settings *request, const tune_plan *plan,
-                          const tally_trial *best)
+/* Rank 0 has the best values as "NAME=VALUE NAME=VALUE". */
+static tally_status adopt(bench_row *row, tally_comm *c)
 {
-    char value[TALLY_CHOSEN_MOST];
+    settings *request = &row->adjusted->given;
+    char values[TALLY_RANGES_MOST * (TALLY_LABEL_MOST + TALLY_CHOSEN_MOST)] = "",
+                                                        *rest = values;
+    tally_status status = TALLY_OK;
 
-    for (size_t d = 0; d < plan->range_count; d++) {
-        tally_range_print(&plan->ranges[d], best->at[d], value);
-        TALLY_TRY(tally_settings_set(request, plan->ranges[d].name, value));
+    snprintf(values, sizeof values, "%s", html_text(row->tuning, "tuned"));
+    TALLY_TRY(comm_broadcast(c, 0, values, sizeof values));
+    while (rest && !status) {
+        const char *name = strsep(&rest, "="), *value = strsep(&rest, " ");
+
+        status = tally_settings_set(request, name, value ? value : "");
     }
-    return plan_resolve(request);
+    return tally_agree(c, status ? status : plan_resolve(request));
 }
 
 static tally_status record(bench_row *row, const tune_plan *plan,
@@ -120,9 +129,8 @@ static tally_status record(bench_row *row, const tune_plan *plan,
                                   (json_int_t)plan->trials, "ranges", ranges, "at_edge",
                                   tune_settings_check_edges(plan, best->at, row->name));
 
-    return json_object_update(row->record, keys)
-               ? TALLY_FAIL(MEMORY, "no memory for the tuned values")
-               : TALLY_OK;
+    row->tuning = json_incref(keys);
+    return !keys ? TALLY_FAIL(MEMORY, "no memory for the tuned values") : TALLY_OK;
 }
 
 static tally_status search(tuner *t, bench_row *row, const bench_fairness *f,
@@ -135,16 +143,21 @@ static tally_status search(tuner *t, bench_row *row, const bench_fairness *f,
     tally_trial best;
 
     kind->allows_fewer_hosts = false; /* all ranks take part in a search */
-    tally_status status = bench_candidate_open_run(row->adjusted, c, 0, &run);
+    tally_status status = bench_candidate_open_run(row->adjusted, c, 0, NULL, &run);
 
     if (!status) status = tally_agree(c, make_plan(&t->plan, f, request, &run));
     *kind = measured;
     tally_run_close(&run);
     TALLY_TRY(status);
+    bool is_tuned = row->tuning != NULL; /* by an earlier command */
+
+    TALLY_TRY(comm_broadcast(c, 0, &is_tuned, sizeof is_tuned));
+    if (is_tuned) return adopt(row, c);
+    if (c->rank == 0 && !f->quiet)
+        fprintf(stderr, "tuning %s with %" PRIu64 " trials\n", row->name, f->trials);
     TALLY_TRY(tune_search_best(&t->plan, c, &best));
-    status = adopt(request, &t->plan, &best);
-    return tally_agree(c,
-                       status || c->rank != 0 ? status : record(row, &t->plan, &best));
+    TALLY_TRY(tally_agree(c, c->rank == 0 ? record(row, &t->plan, &best) : TALLY_OK));
+    return adopt(row, c);
 }
 
 tally_status bench_row_tune(bench_row *row, const bench_fairness *f, tally_comm *c)
@@ -158,8 +171,6 @@ tally_status bench_row_tune(bench_row *row, const bench_fairness *f, tally_comm 
                          .covers_grid = true,
                          .train = train_trial,
                          .context = &t};
-    if (c->rank == 0 && !f->quiet)
-        fprintf(stderr, "tuning %s with %" PRIu64 " trials\n", row->name, f->trials);
     const tally_status status = search(&t, row, f, c);
 
     tally_settings_close(&t.plan.asked);

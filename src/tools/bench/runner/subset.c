@@ -47,6 +47,11 @@ tally_status bench_subset_run(tally_comm *c, int hosts, cli_failure *failure,
     tally_run run = {0};
     tally_comm *subset;
 
+    if (!hosts) {
+        status = body(c, &run, context);
+        tally_run_close(&run);
+        return status;
+    }
     TALLY_TRY(restart_watch(c));
     TALLY_TRY(tally_agree(c, tally_comm_explore(c)));
     const int ranks = subset_count_ranks(c, hosts);

@@ -22,7 +22,8 @@ typedef tally_status (*bench_subset_body)(tally_comm *subset, tally_run *run,
                                           void *context);
 
 /* Calls body on a communicator of the first hosts, whose rank 0 is that of c.  A failure that
- * they agree on becomes that of all ranks; any other is printed and ends the job.  Collective. */
+ * they agree on becomes that of all ranks; any other is printed and ends the job.  hosts 0: on c itself,
+ * and any failure is only returned.  Collective. */
 tally_status bench_subset_run(tally_comm *c, int hosts, cli_failure *failure,
                               bench_subset_body body, void *context);
 

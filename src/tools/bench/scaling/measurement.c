@@ -15,35 +15,11 @@
 
 #include "tools/bench/scaling/measurement.h"
 
-#include "base/scalar.h"
 #include "comm/collective/reduce.h"
 #include "comm/progress.h"
-#include "data/sequences.h"
 #include "run/usage.h"
 
 #include <math.h>
-#include <stdlib.h>
-
-const char *scaling_quality_split(const tally_run *run)
-{
-    if (!isnan(run->result.test_loss)) return "test";
-    return isnan(run->result.validate_loss) ? "training" : "validation";
-}
-
-/* A language model is judged by its loss. */
-void scaling_read_quality(const tally_run *run, scaling_run *result)
-{
-    const tally_result *r = &run->result;
-    const tally_source *source = run->f->source;
-    const bool has_test = !isnan(r->test_loss);
-
-    result->accuracy = has_test ? r->test_accuracy : r->validate_accuracy;
-    result->loss = has_test ? r->test_loss : r->validate_loss;
-    if (isnan(result->loss)) result->loss = r->train_loss;
-    if (!run->f->classifies || !source || source->labels > 1 ||
-        tally_sequences_of(source))
-        result->accuracy = (double)NAN;
-}
 
 static double share_of(const bench_account *a, int part)
 {
@@ -52,19 +28,20 @@ static double share_of(const bench_account *a, int part)
 
 /* Where a trainer does not time transfers apart, all waiting counts as the link's. */
 static void divide_training(const bench_account *a, double seconds, double calls,
-                            scaling_run *result)
+                            int ranks, json_t *result)
 {
     const bool times_transfers = !isnan(a->part[BENCH_WIRE]);
+    double link = seconds * share_of(a, times_transfers ? BENCH_WIRE : BENCH_WAIT);
+    double imbalance = times_transfers ? seconds * share_of(a, BENCH_WAIT) : 0;
 
-    result->link = seconds * share_of(a, times_transfers ? BENCH_WIRE : BENCH_WAIT);
-    result->imbalance = times_transfers ? seconds * share_of(a, BENCH_WAIT) : 0;
-    result->link += fmin(calls, seconds - result->link - result->imbalance);
-    if (result->ranks == 1)
-        result->link = result->imbalance = 0; /* it waits for its own updates */
-    result->work = seconds - result->link - result->imbalance;
+    link += fmin(calls / ranks, seconds - link - imbalance);
+    if (ranks == 1) link = imbalance = 0; /* it waits for its own updates */
+    bench_set(result, "link", link);
+    bench_set(result, "imbalance", imbalance);
+    bench_set(result, "work", seconds - link - imbalance);
 }
 
-tally_status scaling_measure(tally_run *run, scaling_run *result)
+tally_status scaling_measure(tally_run *run, json_t *result)
 {
     bench_account account;
     double calls = 0;
@@ -81,69 +58,50 @@ tally_status scaling_measure(tally_run *run, scaling_run *result)
 
     if (!u)
         return TALLY_FAIL(UNSUPPORTED, "the run stopped before its final evaluation");
-    *result = (scaling_run){.ranks = run->comm->size,
-                            .seconds = u->seconds.total - u->earlier_seconds,
-                            .evaluation = u->seconds.evaluation,
-                            .start = u->seconds.setup - u->earlier_seconds,
-                            .samples = (double)run->result.samples,
-                            .steps = (double)run->step,
-                            .busiest = account.busiest};
-    divide_training(&account, u->seconds.training, calls / result->ranks, result);
-    scaling_read_quality(run, result);
-    return TALLY_OK;
+    bench_set(result, "ranks", run->comm->size);
+    bench_set(result, "seconds", u->seconds.total - u->earlier_seconds);
+    bench_set(result, "evaluation", u->seconds.evaluation);
+    bench_set(result, "start", u->seconds.setup - u->earlier_seconds);
+    bench_set(result, "samples", (double)run->result.samples);
+    bench_set(result, "steps", (double)run->step);
+    divide_training(&account, u->seconds.training, calls, run->comm->size, result);
+    return bench_result_add(result, run, &account, true);
 }
 
-static int by_seconds(const void *a, const void *b)
+double scaling_median(const json_t *runs, const char *key)
 {
-    return tally_compare_doubles(&((const scaling_run *)a)->seconds,
-                                 &((const scaling_run *)b)->seconds);
+    return bench_middle(runs, "seconds", key);
 }
 
-scaling_run scaling_median(scaling_run *runs, size_t count)
-{
-    qsort(runs, count, sizeof *runs, by_seconds);
-    const scaling_run *a = &runs[(count - 1) / 2], *b = &runs[count / 2];
-    scaling_run median = {.ranks = a->ranks,
-                          .seconds = (a->seconds + b->seconds) / 2,
-                          .work = (a->work + b->work) / 2,
-                          .link = (a->link + b->link) / 2,
-                          .imbalance = (a->imbalance + b->imbalance) / 2,
-                          .evaluation = (a->evaluation + b->evaluation) / 2,
-                          .start = (a->start + b->start) / 2,
-                          .samples = (a->samples + b->samples) / 2,
-                          .steps = (a->steps + b->steps) / 2,
-                          .busiest = (a->busiest + b->busiest) / 2};
-
-    for (size_t i = 0; i < count; i++) {
-        median.accuracy += runs[i].accuracy / (double)count;
-        median.loss += runs[i].loss / (double)count;
-    }
-    return median;
-}
-
-void scaling_divide(const scaling_run *run, const scaling_run *baseline,
+void scaling_divide(const json_t *runs, const json_t *baseline,
                     double parts[SCALING_PARTS])
 {
-    const double ideal = baseline->work * baseline->ranks / run->ranks;
+    const double ideal = scaling_median(baseline, "work") *
+                         scaling_median(baseline, "ranks") /
+                         scaling_median(runs, "ranks");
+    const double samples = scaling_median(baseline, "samples");
     const double extra =
-        baseline->samples > 0 ? ideal * (run->samples / baseline->samples - 1) : 0;
+        samples > 0 ? ideal * (scaling_median(runs, "samples") / samples - 1) : 0;
 
     parts[SCALING_IDEAL] = ideal;
     parts[SCALING_EXTRA_SAMPLES] = extra;
-    parts[SCALING_LINK] = run->link;
-    parts[SCALING_FIXED] = run->work - ideal - extra;
-    parts[SCALING_IMBALANCE] = run->imbalance;
-    parts[SCALING_EVALUATION] = run->evaluation;
-    parts[SCALING_START] = run->start;
-    parts[SCALING_OTHER] = run->seconds;
+    parts[SCALING_LINK] = scaling_median(runs, "link");
+    parts[SCALING_FIXED] = scaling_median(runs, "work") - ideal - extra;
+    parts[SCALING_IMBALANCE] = scaling_median(runs, "imbalance");
+    parts[SCALING_EVALUATION] = scaling_median(runs, "evaluation");
+    parts[SCALING_START] = scaling_median(runs, "start");
+    parts[SCALING_OTHER] = scaling_median(runs, "seconds");
     for (int p = 0; p < SCALING_OTHER; p++)
         parts[SCALING_OTHER] -= parts[p];
 }
 
-bool scaling_keeps_quality(const scaling_run *run, const scaling_run *baseline)
+bool scaling_keeps_quality(const json_t *runs, const json_t *baseline)
 {
-    if (!isnan(baseline->accuracy))
-        return run->accuracy >= baseline->accuracy - SCALING_ACCURACY_TOLERANCE;
-    return isnan(baseline->loss) ||
-           run->loss <= baseline->loss + SCALING_LOSS_TOLERANCE * fabs(baseline->loss);
+    const double accuracy = bench_mean(baseline, "accuracy"),
+                 loss = bench_mean(baseline, "loss");
+
+    if (!isnan(accuracy))
+        return bench_mean(runs, "accuracy") >= accuracy - SCALING_ACCURACY_TOLERANCE;
+    return isnan(loss) ||
+           bench_mean(runs, "loss") <= loss + SCALING_LOSS_TOLERANCE * fabs(loss);
 }

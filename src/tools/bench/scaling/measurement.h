@@ -3,30 +3,14 @@
 #ifndef TALLY_TOOLS_BENCH_SCALING_MEASUREMENT_H
 #define TALLY_TOOLS_BENCH_SCALING_MEASUREMENT_H
 
-#include "tools/bench/account.h"
+#include "tools/bench/runner/results.h"
 
-/* The measurements of one run, as rank 0 sees them. */
-typedef struct scaling_run {
-    int ranks;
-    double seconds; /* from opening the run to its last evaluation */
-    double work, link, imbalance, evaluation, start; /* of which; means over ranks */
-    double samples, steps;
-    double accuracy, loss; /* NAN: none */
-    double busiest;        /* as in bench_account */
-} scaling_run;
+/* Trains an open run to its end.  Rank 0 adds the result, with `seconds` from opening the run to its
+ * last evaluation, and the parts of those.  Collective. */
+tally_status scaling_measure(tally_run *run, json_t *result);
 
-/* The samples on which quality is measured: "test", "validation" or "training". */
-const char *scaling_quality_split(const tally_run *run);
-
-/* Sets the accuracy and the loss of a run that has ended. */
-void scaling_read_quality(const tally_run *run, scaling_run *result);
-
-/* Trains an open run to its end.  Collective. */
-tally_status scaling_measure(tally_run *run, scaling_run *result);
-
-/* The run of median time, or the mean of the two, with the mean quality of all.  Sorts the runs by
- * their time. */
-scaling_run scaling_median(scaling_run *runs, size_t count);
+/* A number of the run of median time. */
+double scaling_median(const json_t *runs, const char *key);
 
 enum {
     SCALING_IDEAL,
@@ -40,13 +24,13 @@ enum {
     SCALING_PARTS
 };
 
-/* parts <- seconds that add up to those of the run. */
-void scaling_divide(const scaling_run *run, const scaling_run *baseline,
+/* parts <- seconds that add up to the median of the runs. */
+void scaling_divide(const json_t *runs, const json_t *baseline,
                     double parts[SCALING_PARTS]);
 
 #define SCALING_ACCURACY_TOLERANCE 0.005 /* absolute */
 #define SCALING_LOSS_TOLERANCE     0.02  /* relative; where there is no accuracy */
 
-bool scaling_keeps_quality(const scaling_run *run, const scaling_run *baseline);
+bool scaling_keeps_quality(const json_t *runs, const json_t *baseline);
 
 #endif

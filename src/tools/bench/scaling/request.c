@@ -11,8 +11,6 @@
 
 #include <string.h>
 
-enum { MAX_ROUNDS = 1000 };
-
 bool scaling_takes(const char *option)
 {
     return !tally_config_field_is_of(option, "out trace ranks guard");
@@ -84,10 +82,7 @@ tally_status scaling_request_read(void *request, const settings *given)
     scaling_request *r = request;
     cli_network *network = &r->call.network;
 
-    TALLY_TRY(cli_sizes_count("rounds", r->round_text, 1, MAX_ROUNDS, &r->rounds));
     TALLY_TRY(bench_fairness_read(&r->fairness));
-    r->fairness.rounds = r->rounds;
-    r->fairness.quiet = r->quiet;
     network->takes_counts = true;
     if (!network->hosts && cli_network_may_simulate(given) &&
         !cli_network_gives_key(given, "ranks"))

@@ -10,13 +10,11 @@
 
 /* Shared by the ranks of a process. */
 typedef struct scaling_request {
-    const char *round_text, *baseline_text, *html, *plots;
-    bool quiet;
+    const char *baseline_text, *html, *plots;
     bench_fairness fairness;
     bench_call call;
     /* Set by scaling_request_read. */
     cli_sizes hosts; /* ascending, from 1; none: as the communicator allows */
-    uint64_t rounds;
     bench_candidate job, baseline; /* on several hosts, and on one */
 } scaling_request;
 

@@ -21,36 +21,26 @@ const html_field scaling_parts[SCALING_PARTS + 1] = {
     [SCALING_OTHER] = {"other_s",         "other"        },
 };
 
-tally_status scaling_row_fill(json_t *row, scaling_run *runs, size_t count,
-                              const scaling_run *baseline)
+tally_status scaling_row_fill(json_t *row, const json_t *runs, const json_t *baseline)
 {
-    const scaling_run run = scaling_median(runs, count);
-    const double speedup = baseline->seconds / run.seconds;
-
-    const struct {
-        const char *key;
-        json_t *value;
-    } cells[] = {
-        {"ranks",        json_integer(run.ranks)                               },
-        {"seconds",      cli_json_number(run.seconds)                          },
-        {"seconds_min",  cli_json_number(runs[0].seconds)                      },
-        {"seconds_max",  cli_json_number(runs[count - 1].seconds)              },
-        {"speedup",      cli_json_number(speedup)                              },
-        {"efficiency",   cli_json_number(speedup * baseline->ranks / run.ranks)},
-        {"accuracy",     cli_json_number(run.accuracy)                         },
-        {"loss",         cli_json_number(run.loss)                             },
-        {"same_quality", json_boolean(scaling_keeps_quality(&run,                baseline))},
-        {"steps",              json_integer(llround(run.steps))                                                             },
-        {"samples",              json_integer(llround(run.samples))},
-        {"busiest_share",              cli_json_number(run.busiest)                                                       },
-    };
-
+    const bench_times seconds = bench_spread(runs, "seconds");
+    const double speedup = scaling_median(baseline, "seconds") / seconds.median,
+                 ranks = scaling_median(runs, "ranks");
+    json_auto_t *cells = json_pack(
+        "{s:i s:f s:f s:f s:o s:o s:o s:o s:b s:I s:I s:o}", "ranks", (int)ranks,
+        "seconds", seconds.median, "seconds_min", seconds.least, "seconds_max",
+        seconds.most, "speedup", cli_json_number(speedup), "efficiency",
+        cli_json_number(speedup * scaling_median(baseline, "ranks") / ranks),
+        "accuracy", cli_json_number(bench_mean(runs, "accuracy")), "loss",
+        cli_json_number(bench_mean(runs, "loss")), "same_quality",
+        scaling_keeps_quality(runs, baseline), "steps",
+        (json_int_t)llround(scaling_median(runs, "steps")), "samples",
+        (json_int_t)llround(scaling_median(runs, "samples")), "busiest_share",
+        cli_json_number(scaling_median(runs, "busiest_share")));
     double parts[SCALING_PARTS];
-    int failed = 0;
+    int failed = json_object_update(row, cells);
 
-    for (size_t i = 0; i < sizeof cells / sizeof *cells; i++)
-        failed |= json_object_set_new(row, cells[i].key, cells[i].value);
-    scaling_divide(&run, baseline, parts);
+    scaling_divide(runs, baseline, parts);
     for (int p = 0; p < SCALING_PARTS; p++) /* clocks round */
         failed |=
             json_object_set_new(row, scaling_parts[p].key,
@@ -146,16 +136,6 @@ const char *scaling_conclusion(const json_t *result, char text[SCALING_TEXT_MAX]
 
 /* ---- tables ---- */
 
-static void print_table(const json_t *rows, cli_style style, const cli_column *columns)
-{
-    cli_table table;
-
-    cli_table_open(&table, style, columns);
-    for (size_t i = 0; i < json_array_size(rows); i++)
-        bench_write_cells(&table, json_array_get(rows, i), columns);
-    cli_table_close(&table);
-}
-
 void scaling_print_text(const json_t *result)
 {
     const json_t *rows = json_object_get(result, "rows");
@@ -185,9 +165,9 @@ void scaling_print_text(const json_t *result)
                                     width > 8 ? width : 8, 3};
     }
     printf("%s\n\n", scaling_method(result, text));
-    print_table(rows, CLI_TEXT, summary);
+    bench_print_rows(rows, CLI_TEXT, summary);
     puts("\nWhere the seconds went");
-    print_table(rows, CLI_TEXT, parts);
+    bench_print_rows(rows, CLI_TEXT, parts);
     bench_print_records(rows, "label");
     putchar('\n');
     for (size_t i = 0; i < json_array_size(rows); i++) {
@@ -218,5 +198,5 @@ void scaling_print_csv(const json_t *result)
         columns[i].key = i < KEYS ? keys[i] : scaling_parts[i - KEYS].key;
     memcpy(columns + KEYS + SCALING_PARTS, bench_record_columns,
            sizeof bench_record_columns);
-    print_table(json_object_get(result, "rows"), CLI_CSV, columns);
+    bench_print_rows(json_object_get(result, "rows"), CLI_CSV, columns);
 }

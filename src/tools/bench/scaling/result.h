@@ -9,9 +9,8 @@
 /* The parts of the time, in the order of scaling_divide, and then a NULL key. */
 extern const html_field scaling_parts[SCALING_PARTS + 1];
 
-/* Adds the figures of these runs, which it sorts, to a row.  Returns TALLY_MEMORY. */
-tally_status scaling_row_fill(json_t *row, scaling_run *runs, size_t count,
-                              const scaling_run *baseline);
+/* Adds the figures of these runs to a row.  Returns TALLY_MEMORY. */
+tally_status scaling_row_fill(json_t *row, const json_t *runs, const json_t *baseline);
 
 /* The fastest row that keeps the quality of the first. */
 const json_t *scaling_best_row(const json_t *rows);

@@ -17,9 +17,9 @@
 #include "run/auto/hosts.h"
 #include "run/method.h"
 #include "run/plan/request.h"
-#include "tools/bench/candidate.h"
 #include "tools/bench/html/html.h"
 #include "tools/bench/rounds.h"
+#include "tools/bench/runner/runner.h"
 #include "tools/bench/runner/subset.h"
 #include "tools/bench/strategies/nap.h"
 #include "tools/bench/strategies/table.h"
@@ -43,18 +43,18 @@ typedef struct bench {
     const job *job;
     tally_comm *comm;
     strategies_table table; /* complete on rank 0 */
-    strategies_row row;     /* that is being measured */
-    strategies_nap nap;     /* on its hosts; zero without --compute */
-    bool sleeps;            /* its trainer does */
+    strategies_nap nap; /* on the hosts of the current row; zero without --compute */
+    bool sleeps;        /* its trainer does */
     size_t weights, threads;
 } bench;
 
-static tally_status set_options(bench *b, int ranks, tally_run *run)
+static tally_status set_options(bench *b, const char *strategy, int ranks,
+                                tally_run *run)
 {
     SCOPED_SETTINGS request = {0};
     const strategies_job *j = &b->job->strategies;
 
-    TALLY_TRY(strategies_job_request(j, b->row.strategy, ranks, &request));
+    TALLY_TRY(strategies_job_request(j, strategy, ranks, &request));
     TALLY_TRY(strategies_nap_set(b->nap, &request, &b->sleeps));
     TALLY_TRY(tally_settings_check(&request, ranks, false));
     TALLY_TRY(request_hand_over(&request, run, NULL));
@@ -62,14 +62,13 @@ static tally_status set_options(bench *b, int ranks, tally_run *run)
     return TALLY_OK;
 }
 
-static tally_status measure_row(tally_comm *c, tally_run *run, void *context)
+static tally_status measure_row(bench_runner *r, tally_comm *c, tally_run *run)
 {
-    bench *b = context;
-    strategies_row row = b->row;
+    bench *b = r->context;
+    strategies_row row = {r->row->method, r->row->hosts};
     bench_account a;
-    char label[96];
 
-    TALLY_TRY(tally_agree(c, set_options(b, c->size, run)));
+    TALLY_TRY(tally_agree(c, set_options(b, row.strategy, c->size, run)));
     TALLY_TRY(tally_run_open(run, c));
     if (auto_is_idle(run)) return TALLY_OK;
     const uint64_t round = bench_rounds_of(run).period;
@@ -78,11 +77,9 @@ static tally_status measure_row(tally_comm *c, tally_run *run, void *context)
                                       tally_max(run->steps / round, 2) - 1);
     const bench_extent extent = {.warmup = tally_min(WARMUP_ROUNDS, rounds / 2) * round,
                                  .steps = (rounds - 1) * round + 1,
-                                 .label =
-                                     c->rank == 0 && !b->job->quiet ? label : NULL};
+                                 .label = c->rank == 0 && !b->job->quiet ? r->row->name
+                                                                         : NULL};
 
-    snprintf(label, sizeof label, "%s on %d %ss", row.strategy, row.hosts,
-             bench_subset_unit(b->comm));
     TALLY_TRY(bench_account_take(run, extent, &a));
     if (c->rank != 0) return TALLY_OK;
     row.ranks = c->size;
@@ -116,16 +113,23 @@ static tally_status measure_on(bench *b, int hosts)
     if (j->compute_text)
         TALLY_TRY(strategies_nap_measure(b->comm, j, subset_count_ranks(b->comm, first),
                                          subset_count_ranks(b->comm, hosts), &b->nap));
-    for (const char *const *name = j->names; *name; name++) {
-        b->row = (strategies_row){*name, hosts};
-        const tally_status status =
-            bench_subset_run(b->comm, hosts, b->job->call.failure, measure_row, b);
-        const char *outcome = bench_candidate_outcome(status);
+    const bench_fairness once = {.rounds = 1, .quiet = true};
+    __attribute__((cleanup(bench_runner_close))) bench_runner r = {
+        b->comm, &b->job->call, &once, .measure = measure_row, .context = b};
 
-        if (!status) continue;
-        if (!outcome || !tally_error_agreed() || b->comm->ragged) return status;
-        strategies_add_failure(&b->table, &b->row, outcome);
-    }
+    TALLY_TRY(bench_runner_open(&r, STRATEGIES_MAX));
+    for (const char *const *name = j->names; *name; name++)
+        bench_runner_add(&r,
+                         (bench_row){.method = *name,
+                                     .hosts = hosts,
+                                     .is_optional = true,
+                                     .record = json_object()},
+                         "%s on %d %ss", *name, hosts, bench_subset_unit(b->comm));
+    TALLY_TRY(bench_runner_run(&r));
+    for (const bench_row *row = r.rows; row < r.rows + r.count; row++)
+        if (row->failure && TALLY_FAIL(OPTION, "%s", html_text(row->failure, "reason")))
+            strategies_add_failure(&b->table, &(strategies_row){row->method, hosts},
+                                   html_text(row->failure, "outcome"));
     return TALLY_OK;
 }
 
