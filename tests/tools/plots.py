@@ -69,7 +69,7 @@ def check_curves() -> None:
             found = {int(row["step"]): repr(float(row["value"])) for row in rows
                      if (row["run"], row["metric"]) == (cell(run), name)}
             assert found == wanted, (run, name, found, wanted)
-    assert {"steps", "training", "vote --link 1gbit,50us, 4 hosts"} <= set(texts("few/loss-steps.svg"))
+    assert {"steps", "training", "vote --link 1gbit,50us on 4 hosts"} <= set(texts("few/loss-steps.svg"))
     assert "validation" in texts("all/loss-steps.svg")
     assert "A series without finite values is not shown." in " ".join(texts("all/loss-steps.svg"))
 
@@ -139,7 +139,7 @@ def check_annotations() -> None:
     """Idle ranks and unequal steps are shown in the SVG, and leave the names in the CSV alone."""
     used = f"({load('async.json')['ranks']} of 8 ranks)"
     legend = " ".join(texts("few/accuracy-time.svg"))
-    assert f"async --link 100mbit,5ms, 8 hosts {used}" in legend and "allreduce" in legend
+    assert f"async --link 100mbit,5ms on 8 hosts {used}" in legend and "allreduce" in legend
     assert {"async", used, "(4 of 4 ranks)"} & set(texts("few/details/phases.svg")) == {"async", used}
     for path in "all/loss-time.svg", "all/details/phases.svg", "final/time.svg", "final/final-accuracy.svg":
         assert "(4 of 5 ranks)" in " ".join(texts(path)), path  # layerwise, with four layers

@@ -90,7 +90,7 @@ def check_hosts() -> None:
             {"allreduce": [1, 2, 8], "vote": [2, 8], "one host": [1]}
         assert "short" in " ".join(texts(f"hosts/final-{measure}-hosts"))
     colors = {name: path.attrib["stroke"] for name, path in lines("hosts/loss-steps").items()}
-    assert "vote, 8 hosts" in colors and list(colors.values()).count(colors["allreduce, 1 host"]) == 1, colors
+    assert "vote on 8 hosts" in colors and list(colors.values()).count(colors["allreduce on 1 host"]) == 1, colors
     assert points("teams/speedup", "ranks") == \
         {"vote": [2, 4], "pdadmm": [4], "one host, allreduce": [2]}
     assert table("teams/speedup")[-1]["speedup"] == "1"
@@ -99,7 +99,7 @@ def check_hosts() -> None:
     assert {row["link"] for row in table("links/final-time-link")} == \
         {f"25gbit,2us{protocol}" for protocol in ("", ",tcp", ",rdma")}
     check_speedups("old", 6)
-    assert set(lines("old/loss-steps")) == {"allreduce, 1 host", "allreduce, 2 hosts", "allreduce, 8 hosts"}, lines("old/loss-steps")
+    assert set(lines("old/loss-steps")) == {"allreduce on 1 host", "allreduce on 2 hosts", "allreduce on 8 hosts"}, lines("old/loss-steps")
 
 
 def check_lines(folder: str, wanted: dict[str, list[float]]) -> None:
@@ -170,10 +170,11 @@ def check_opening() -> None:
     assert len(titles) == 6 and titles[:2] == ["Final accuracy against hosts", "Final time against hosts"], titles
     assert page.count("<table") == 1 and page.index("<table") < page.index("<svg")
     assert len(list(pathlib.Path("plots/grid").glob("*.svg"))) == 10
-    assert "largest number of hosts" in " ".join(texts("grid/loss-time")) and "qsgd, 2 hosts" not in lines("grid/loss-time")
+    assert "largest number of hosts" in " ".join(texts("grid/loss-time")) and "qsgd on 2 hosts" not in lines("grid/loss-time")
     assert "bits2" in {row["run"] for row in table("grid/loss-time")}
     assert [row[:3] for row in opening("named")[2:]] == [["a=b", "2", "2"], ["a=b", "8", "2"], ["Vote", "8", "2"]]
-    assert set(lines("named/loss-steps")) == {"a=b, 2 hosts", "a=b, 8 hosts", "Vote"}
+    assert set(lines("named/loss-steps")) == {"a=b on 2 hosts", "a=b on 8 hosts", "Vote"}
+    assert {"topk:k=0.1", "qsgd:norm=inf,levels=3,bucket=64"} < set(points("methods/final-time-hosts", "hosts"))
     assert len(points("methods/final-time-hosts", "hosts")) == 5, "the keys of methods make their runs unrelated"
 
 

@@ -59,7 +59,7 @@ for hosts in 1 2 4; do
     done
 done
 i=0
-for codec in topk:k=0.1 qsgd:norm=inf,levels=3,bucket=64 randk:k=0.2; do
+for codec in "topk --compression.k 0.1" qsgd:norm=inf,levels=3,bucket=64 randk:k=0.2; do
     for hosts in 2 4; do train methods/$((++i)) --hosts $hosts --steps 2 --compression $codec; done
 done
 train methods/7 --hosts 2 --steps 2 --strategy vote --optimizer signum:beta=0.5

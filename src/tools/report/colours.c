@@ -94,7 +94,8 @@ static plot_style take_style(palette *from, size_t color)
         if (uses >= fewest) continue;
         fewest = uses;
         color = spare[i];
-        marker = 0;
+        marker =
+            (size_t)__builtin_ctz(~(from->markers | from->reserved)) % PLOT_MARKERS;
     }
     const unsigned used =
         from->markers == (1U << PLOT_MARKERS) - 1 ? from->taken[color] : from->markers;

@@ -79,6 +79,15 @@ static bool needs_words(const report_page *p, const report_run *r, const char *n
     return false;
 }
 
+/* The name of a method needs no flag. */
+static const char *without_flag(const char *name, const char *words)
+{
+    return *words == '-' && tally_config_field_is_of(name, "strategy codec") &&
+                   (!strchr(name, '.') || strchr(words, ':'))
+               ? strchr(words, ' ') + 1
+               : words;
+}
+
 const char *report_words_of(report_page *p, size_t k, const char *except)
 {
     const report_run *r = &p->runs[k];
@@ -95,12 +104,18 @@ const char *report_words_of(report_page *p, size_t k, const char *except)
         if (strcmp(words, tally_json_text_at(r->words, except)) == 0) /* in one spec */
             words = report_format(p, "%s %s", report_flag(p, name),
                                   tally_json_text_at(r->given, name));
-        last = words;
+        const bool continues_spec = strncmp(name, "codec.", 6) == 0 &&
+                                    strncmp(last, "--compression", 13) == 0 &&
+                                    strncmp(words, "--compression.", 14) == 0;
+
         if (!*text && report_is_recorded(name)) text = name_default(p, k);
-        if (*words == '-' && tally_config_field_is_of(name, "strategy codec") &&
-            (!strchr(name, '.') || strchr(words, ':')))
-            words = strchr(words, ' ') + 1; /* a method needs no flag */
-        text = report_format(p, "%s%s%s", text, *text ? " " : "", words);
+        if (continues_spec)
+            text = report_format(p, "%s%c%s=%s", text, strpbrk(last, ":.") ? ',' : ':',
+                                 name + 6, strchr(words, ' ') + 1);
+        else
+            text = report_format(p, "%s%s%s", text, *text ? " " : "",
+                                 without_flag(name, words));
+        last = words;
     }
     return text;
 }
@@ -138,7 +153,7 @@ static const char *name_series(report_page *p, size_t k)
                *hosts = tally_json_text_at(r->given, "hosts");
 
     if (!(p->are_related || r->title) || !needs_words(p, r, "hosts")) return name;
-    return report_format(p, "%s, %s %s%s", name, hosts,
+    return report_format(p, "%s on %s %s%s", name, hosts,
                          report_is_simulated(r) ? "host" : "rank",
                          strcmp(hosts, "1") == 0 ? "" : "s");
 }
