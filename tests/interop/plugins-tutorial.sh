@@ -33,6 +33,12 @@ for row in rows.values():
     assert abs(last["bytes"] / last["step"] / row["bytes_sent"] - 1) < 0.05
 assert "Accuracy against bytes sent" in page and "Accuracy against time" in page
 END
+grep -A8 '"flags"' ideas/quorum/hosts-7/seed-2/manifest.json | grep -q '"strategy": "vote"' || fail "quorum is no voting rule"
+cp quorum.py original.py
+echo "# edited" >>quorum.py
+again=$(sed -n '/--output ideas/{x;G;s/\\\n//p};h' commands)
+expect 8 "another version of quorum.py; remove ideas/quorum" bash -c "$again"
+mv original.py quorum.py
 tally export runs/int4 -o int4.onnx || fail "export"
 
 learns() {
