@@ -82,7 +82,7 @@ static void measure(tally_sync *s, size_t i, sync_input in)
     double *own = s->summary + 1 + 2 * i;
 
     own[0] = in.values && n && fabs(in.weight) > 0 ? fabs(in.weight) : 0;
-    if (own[0] > 0 && !s->is_exact)
+    if (in.values && own[0] > 0 && !s->is_exact)
         own[0] *= sum_magnitudes(in.values, in.earlier, n) / (double)n;
     /* A gradient that the program never clears keeps an old overflow, which must not skip every step. */
     if (!isfinite(own[0]) && in.earlier &&

@@ -32,8 +32,8 @@ static tally_status open_row(tally_row_reader *file, size_t columns)
     file->has_objects = file->arrow.is_column_file = true;
     file->arrow.rows = file->record.line = 1;
     file->arrow.columns = columns;
-    file->arrow.column = calloc(columns, sizeof *file->arrow.column);
-    file->record.cell = calloc(columns, sizeof *file->record.cell);
+    file->arrow.column = tally_allocate(columns, sizeof *file->arrow.column);
+    file->record.cell = tally_allocate(columns, sizeof *file->record.cell);
     if (file->arrow.column && file->record.cell) return TALLY_OK;
     return TALLY_FAIL(MEMORY, "no memory for %zu columns", columns);
 }

@@ -115,7 +115,7 @@ Test(inference, reads_a_row_in_memory)
     for (size_t n = 0; n < size; n++)
         expect_fail(tally_inference_read_row(m, row, n, x), FORMAT, "truncated");
     expect_fail(tally_inference_read_row(m, row, size + 1, x), FORMAT, "more than 2");
-    strcpy(row + 18, "red");
+    memcpy(row + 18, "red", sizeof "red");
     expect_ok(tally_inference_read_row(m, row, size, x));
     cr_expect_eq((int)x[1], 1);
     cr_expect_str_eq(tally_inference_warning(m), "");

@@ -87,7 +87,7 @@ static tally_status choose_test_folder(tally_run *run, bool has_split, char *tes
 /* Changes an option such as data.encoding, unless the source lacks it.  "" stands for the default. */
 static tally_status set_encoding(tally_run *run, const char *option, const char *name)
 {
-    char present[TALLY_PATH_MOST];
+    char present[TALLY_PATH_MOST] = "";
 
     TALLY_TRY(get_path(run->options->data, strchr(option, '.') + 1, present));
     if (strcmp(present, name) == 0) return TALLY_OK;
@@ -107,7 +107,7 @@ static tally_status share_test_encoding(tally_run *run, bool replaces_validation
 {
     const bool is_shared =
         typed(run, "data.encoding") && !typed(run, "data.test_encoding");
-    char name[TALLY_PATH_MOST];
+    char name[TALLY_PATH_MOST] = "";
 
     TALLY_TRY(reset_encoding(run, "data.test", "data.test_encoding"));
     TALLY_TRY(

@@ -270,7 +270,7 @@ class Reducer:
             vector.store()
 
     def _exchange(self, used: Mapping[Tracker, tuple[int, ...]]) -> None:
-        comm, segments = self.comm, list(zip(self.segments, map(list, self._members)))
+        comm, segments = self.comm, [(segment, list(members)) for segment, members in zip(self.segments, self._members)]
         tables = {members[i] for segment, members in segments for i in segment.tables}
         weights: dict[Tracker, float] = {}
         wide: dict[Tracker, float] = {}
