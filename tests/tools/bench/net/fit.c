@@ -74,7 +74,8 @@ static tally_status measure(tally_comm *c, void *context)
     expect_ok(link_survey_open(&s, c));
     expect_ok(bench_fit_links(c, &s.table, &some, 2, links));
     expect_ok(tally_gather_host_names(c, &names));
-    const bench_simulation sim = bench_simulation_of(c, &s.table, links, names);
+    const bench_simulation sim =
+        bench_simulation_of(c, &s.table, links, (tally_tcp_cost){0}, names);
 
     memcpy(a->sim, sim.comm, sizeof a->sim);
     link_survey_close(&s);
