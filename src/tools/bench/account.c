@@ -331,7 +331,8 @@ static bench_account join(const record *all, int size)
     return sum;
 }
 
-static tally_status call_hooks(tally_run *run, const tally_score *score, double rate, bool stop)
+static tally_status call_hooks(tally_run *run, const tally_score *score, double rate,
+                               bool stop)
 {
     return run_hooks_call(run, score, rate, stop);
 }
