@@ -6,6 +6,8 @@
  *     per_tensor_messages   a piece is the whole gradient, as tally_plugin_layout describes it
  *     per_sender_messages   it calls tally_plugin_sender
  *     accepts_host_sums     it may get slices of a host's sum instead of each rank's gradient
+ *     scaled_signs          it gets the recipe of sign, and encodes the replies too
+ *     largest_values        it has an option k, and gets the recipe and the replies of topk
  *
  * Static variables are not saved, and simulated ranks share them: use tally_plugin_state. */
 

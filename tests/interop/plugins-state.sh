@@ -39,6 +39,7 @@ resumes stateful.py --compression scaled --trainer server --consistency bsp
 resumes low_rank.py --compression low_rank --bucket 1
 resumes stateful.py --compression scaled --aggregate smooth
 resumes stateful.py --compression scaled --model.sparse true
+resumes stateful.py --exchange vote --aggregate smooth_pieces
 resumes ef21.py --compression ef21 --strategy sparseloco
 resumes ef21.py --compression ef21 --exchange.back coded --bucket 1
 expect 0 "reset on all ranks: plug-in state" "$TALLY" train --plugin ef21.py --resume run --steps 14 --comm sim:ranks=2

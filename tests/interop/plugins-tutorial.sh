@@ -54,6 +54,11 @@ learns --strategy vote --plugin quorum.py --aggregate quorum:margin=0.5
 [[ $(field final_weights_xxh3 <out) != "$(field final_weights_xxh3 <vote)" ]] || fail "the quorum has no effect"
 [[ $(field bytes_sent_per_rank_per_step <out) == "$(field bytes_sent_per_rank_per_step <vote)" ]] || fail "the quorum's bytes"
 
+cp out quorum
+xargs "${CC:-cc}" -shared -fPIC "$root/docs/example/quorum.c" -o quorum.so <<<"$flags" || fail "cannot compile quorum.c"
+learns --strategy vote --plugin quorum.so --aggregate quorum:margin=0.5
+[[ $(field final_weights_xxh3 <out) == "$(field final_weights_xxh3 <quorum)" ]] || fail "the quorum in C differs"
+
 cp "$root/docs/example/shortest.py" .
 learns --plugin shortest.py --aggregate shortest:keep=3 --attack nan:ranks=1
 

@@ -70,5 +70,12 @@ class Smooth:
         return self.last[name]
 
 
+class SmoothPieces(Smooth):
+    coordinatewise = True
+
+    def combine(self, rows, offset):
+        return super().combine(rows, offset)
+
+
 compressors = {"half": Half, "scaled": Scaled, "unsaved": Unsaved, "checked": Checked}
-aggregates = {"smooth": Smooth}
+aggregates = {"smooth": Smooth, "smooth_pieces": SmoothPieces}
