@@ -317,6 +317,9 @@ has comm 'sim:ranks=2,*node=1,*beta=8e-09,*' "another link"
 is_timed simulated || fail "a resumed simulation has no time"
 train --resume run --steps 10 --comm auto
 ! is_timed measured || fail "simulated seconds count as measured"
+begin "${small[@]}" --ranks 4 --link 1mbit,50us
+train --resume run --steps 4 --hosts 2
+has comm 'sim:ranks=2,*beta=8e-06,*' "--hosts after --ranks"
 for clock in "--comm auto" "--hosts 2 --comm.clock cpu"; do
     # shellcheck disable=SC2086
     begin "${small[@]}" $clock
