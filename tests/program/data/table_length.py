@@ -88,7 +88,7 @@ def test_strategy(name, table, options, ranks, exact, simulated=False, every=400
 def test_continuation(whole, last):
     """One rank ends with the same model, and then trains for as long as it is told to."""
     fewer = f"{last.parts[0]}-fewer"
-    assert close(run("train", "--resume", last, "--output", fewer)["test_loss"], whole["test_loss"])
+    assert close(run("train", "--resume", last, "--output", fewer, "--comm", "auto")["test_loss"], whole["test_loss"])
     longer = whole["steps"] + 50
     assert run("train", "--resume", fewer, "--steps", longer)["steps"] == longer
     assert run("train", "--resume", fewer)["steps"] == longer

@@ -82,8 +82,8 @@ expect 10 "cannot train layer dropout1" try --model.dropout 0.1
 expect 10 "cannot train layer step1" try --model.activation step
 expect 2 "2 to 2048 samples" try --batch-size 1
 train --comm sim:ranks=2 --output batch
-expect 8 "global batch size of 64, this run 32" try --resume batch --batch-size 32
-expect 8 "such as with --batch-size 64" try --resume batch --batch-size 32
+expect 8 "global batch size of 64, this run 32" try --resume batch --comm auto --batch-size 32
+expect 8 "such as with --batch-size 64" try --resume batch --comm auto --batch-size 32
 for flag in --optimizer=adam --accumulate=2 --pipeline=2 --compression=topk --precision=bf16; do
     expect 2 "trainer layerwise" try --comm sim:ranks=2 $flag
 done
