@@ -29,7 +29,7 @@ holds "rows[0]['speedup'] == 1 and all(near(x['speedup'] * x['step_ms'], x['host
     for x in rows if x['strategy'] in ('allreduce', 'vote')) and r['notes'][-1] == r['conclusion']" "${shared[@]}"
 holds "{'layerwise', 'dladmm'} < {x['exchange'] for x in rows} and all(near(x['speedup'] * y['samples_per_s'], x['samples_per_s'])
     for x in rows if x['batch'] for y in rows if (y['ranks'], y['exchange']) == (2, 'allreduce')) and 'on 4 hosts' in r['notes'][-1]" "${shared[@]}" --all
-holds "all(x['speedup'] is None for x in rows) and 'conclusion' not in r and 'ADMM has none' in r['notes'][-1]" "${shared[@]}" --strategy pdadmm
+holds "all(x['speedup'] is None for x in rows) and 'conclusion' not in r and 'empty for ADMM' in r['notes'][-1]" "${shared[@]}" --strategy pdadmm
 holds "'no gain' in r['conclusion'] and '--link' in r['conclusion']" \
     predict "${job[@]}" "${core[@]}" --hosts 2 --link 1mbit,1s --strategy allreduce
 

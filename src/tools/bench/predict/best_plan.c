@@ -1,7 +1,8 @@
-/* best_plan.c — what --strategy auto or async would choose on the ranks of `tally bench predict`. */
+/* best_plan.c — the notes of `tally bench predict` on what --strategy auto or async would choose. */
 
 #include "base/digits.h"
 #include "base/status.h"
+#include "base/text.h"
 #include "plan/method/auto_options.h"
 #include "plan/request/settings.h"
 #include "run/auto/measurement.h"
@@ -10,6 +11,24 @@
 #include "train/trainer.h"
 
 #include <math.h>
+#include <stdarg.h>
+
+void bench_note(bench_predictor *b, const bench_cluster *c, int ranks,
+                const char *format, ...)
+{
+    va_list arguments;
+
+    va_start(arguments, format);
+    json_auto_t *text = json_vsprintf(format, arguments);
+
+    va_end(arguments);
+    if (!text) return;
+    json_array_append_new(b->notes,
+                          json_sprintf("%d rank%s%s%s: %s", ranks,
+                                       tally_text_plural((uint64_t)ranks),
+                                       c->name ? " at " : "", c->name ? c->name : "",
+                                       json_string_value(text)));
+}
 
 static bool leaves_method_open(const settings *request)
 {

@@ -6,7 +6,6 @@
 #include "tools/console/words.h"
 
 #include <math.h>
-#include <stdarg.h>
 #include <string.h>
 
 enum {
@@ -136,23 +135,6 @@ static void write_row(bench_predictor *b, size_t link, int ranks, const bench_st
         else
             cli_table_number(&b->table, cells[i]);
     }
-}
-
-void bench_note(bench_predictor *b, const bench_cluster *c, int ranks,
-                const char *format, ...)
-{
-    va_list arguments;
-
-    va_start(arguments, format);
-    json_auto_t *text = json_vsprintf(format, arguments);
-
-    va_end(arguments);
-    if (!text) return;
-    json_array_append_new(b->notes,
-                          json_sprintf("%d rank%s%s%s: %s", ranks,
-                                       tally_text_plural((uint64_t)ranks),
-                                       c->name ? " at " : "", c->name ? c->name : "",
-                                       json_string_value(text)));
 }
 
 static void note_row(bench_predictor *b, const bench_cluster *c, int ranks,

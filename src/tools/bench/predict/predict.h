@@ -66,7 +66,7 @@ double bench_rank_row(bench_predictor *b, const bench_cluster *c, const bench_st
                       int ranks);
 json_t *bench_conclusion(const bench_predictor *b);
 
-/* forecast.c: adds a note that begins with the ranks and the link. */
+/* best_plan.c: adds a note that begins with the ranks and the link. */
 void bench_note(bench_predictor *b, const bench_cluster *c, int ranks,
                 const char *format, ...) TALLY_PRINTF(4, 5);
 
