@@ -108,13 +108,11 @@ static tally_status write_plots(html_page *p)
     const html_chart by_phase = {
         "phases", "Phases of a step", "milliseconds", "phase", 1, phases, step_time};
 
-    sheet_pictures_begin(&p->report.sheet);
     if (target) TALLY_TRY(draw_curves(p));
     TALLY_TRY(html_bars(p, &by_time));
     TALLY_TRY(html_bars(p, &by_bytes));
     TALLY_TRY(html_bars(p, &by_phase));
     TALLY_TRY(bench_draw_qualities(p));
-    sheet_pictures_end(&p->report.sheet);
     if (target)
         sheet_say(&p->report.sheet, "The curves show the first run of each strategy.");
     return TALLY_OK;
@@ -178,11 +176,9 @@ static tally_status write_costs(html_page *p)
         "The ranking shows the sum of these two. "
         "A step of ADMM covers the whole training set. For ADMM and the parameter server, "
         "waiting includes the transfer.");
-    sheet_tables_begin(&p->report.sheet);
     html_table(p, title_of_time(p), true, time.spread);
     html_table(p, title_of_bytes(p), true, bytes.at);
     html_table(p, "Milliseconds per phase", true, phases);
-    sheet_tables_end(&p->report.sheet);
     return TALLY_OK;
 }
 

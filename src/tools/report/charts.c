@@ -39,7 +39,7 @@ tally_status report_draw_bars(report_page *p, const plot_bars *bars)
 {
     plot_figure f = {.wants_csv = p->files.path != NULL};
 
-    plot_draw_bars(&f, bars);
+    if (report_draws(p)) plot_draw_bars(&f, bars);
     return report_add_figure(p, &f);
 }
 
@@ -49,6 +49,6 @@ tally_status report_draw_chart(report_page *p, const plot_chart *chart)
 
     if (p->shared_attack && *p->shared_attack)
         report_add(&f.remarks, " With %s.", p->shared_attack);
-    plot_draw_chart(&f, chart);
+    if (report_draws(p)) plot_draw_chart(&f, chart);
     return report_add_figure(p, &f);
 }

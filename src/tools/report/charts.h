@@ -11,7 +11,7 @@
 
 enum {
     REPORT_RUNS_MOST = 128,
-    REPORT_HELD_MOST = 16,
+    REPORT_HELD_MOST = 17,  /* twelve curves and five final results */
     REPORT_DRAWN_MOST = 16, /* of more runs, none has pictures of its own */
     CHART_METRICS_MOST = 4
 };
@@ -133,7 +133,7 @@ tally_status report_draw_lines(report_page *p, const report_chart *chart,
 /* Whether plots are wanted, on the page or as files. */
 bool report_draws(const report_page *p);
 
-/* Each draws a plot, unless it is empty, and adds it to the page and to its files. */
+/* Each draws a plot, unless it is empty or unwanted, and adds it to the page and to its files. */
 tally_status report_draw_bars(report_page *p, const plot_bars *bars);
 tally_status report_draw_chart(report_page *p, const plot_chart *chart);
 

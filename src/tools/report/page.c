@@ -45,13 +45,6 @@ static bool begins(const char *name, const char *prefix)
     return strncmp(name, prefix, strlen(prefix)) == 0;
 }
 
-static bool has_prefix(const report_page *p, const char *prefix)
-{
-    for (size_t i = 0; i < p->metric_count; i++)
-        if (begins(p->metrics[i], prefix)) return true;
-    return false;
-}
-
 static tally_status list_metrics(report_page *p)
 {
     size_t most = 1;
@@ -92,18 +85,13 @@ static bool is_there(const report_page *p, const report_chart *chart)
     return false;
 }
 
-static bool has_returns(const report_page *p)
-{
-    return is_there(p, &returns);
-}
-
 /* The plots that compare runs.  The files of all later ones are details. */
 static tally_status draw_comparisons(report_page *p)
 {
     const report_chart *const charts[] = {&returns, &divergence, &loss, &accuracy};
 
     p->holds = true;
-    for (size_t i = has_returns(p) ? 0 : 2; i < 4; i++)
+    for (size_t i = is_there(p, &returns) ? 0 : 2; i < 4; i++)
         for (report_over over = 0; over < REPORT_OVER; over++)
             TALLY_TRY(report_draw_lines(p, charts[i], over));
     TALLY_TRY(report_draw_final(p));
@@ -115,15 +103,14 @@ static tally_status draw_comparisons(report_page *p)
 static tally_status write_tables(report_page *p, const report_chart *chart)
 {
     if (!is_there(p, chart)) sheet_say(&p->sheet, "No values have been logged yet.");
-    sheet_tables_begin(&p->sheet);
     report_write_rows(p, chart);
-    sheet_tables_end(&p->sheet);
     return TALLY_OK;
 }
 
 /* What players earn, and how far their policies move in a step. */
 static tally_status write_returns(report_page *p)
 {
+    if (!is_there(p, &returns)) return TALLY_OK;
     TALLY_TRY(write_tables(p, &returns));
     return write_tables(p, &divergence);
 }
@@ -139,20 +126,12 @@ static tally_status write_accuracy(report_page *p)
     return write_tables(p, &accuracy);
 }
 
-static bool has_others(const report_page *p)
-{
-    for (size_t i = 0; i < p->metric_count; i++)
-        if (!has_a_place(p->metrics[i])) return true;
-    return false;
-}
-
 enum { OTHERS_DRAWN = 24 };
 
 static tally_status draw_others(report_page *p)
 {
     size_t count = 0;
 
-    sheet_pictures_begin(&p->sheet);
     for (size_t i = 0; i < p->metric_count; i++) {
         const char *name = p->metrics[i];
         report_chart chart = {.title = name, .metrics = {name}};
@@ -160,7 +139,6 @@ static tally_status draw_others(report_page *p)
         if (!has_a_place(name) && count++ < OTHERS_DRAWN)
             TALLY_TRY(report_draw_lines(p, &chart, REPORT_STEPS));
     }
-    sheet_pictures_end(&p->sheet);
     if (count > OTHERS_DRAWN)
         sheet_say(&p->sheet,
                   "The first %d metrics are plotted; the others appear only as tables.",
@@ -171,67 +149,37 @@ static tally_status draw_others(report_page *p)
 static tally_status write_others(report_page *p)
 {
     if (report_draws(p)) TALLY_TRY(draw_others(p));
-    sheet_tables_begin(&p->sheet);
     for (size_t i = 0; i < p->metric_count; i++) {
         report_chart chart = {.title = p->metrics[i], .metrics = {p->metrics[i]}};
 
         if (!has_a_place(chart.title)) report_write_rows(p, &chart);
     }
-    sheet_tables_end(&p->sheet);
     return TALLY_OK;
 }
 
 /* ---- the page ---- */
 
-static bool has_probes(const report_page *p)
-{
-    return has_prefix(p, REPORT_PROBES);
-}
-
-static bool has_quantization(const report_page *p)
-{
-    return has_prefix(p, REPORT_QUANTIZATION);
-}
-
 static const struct {
     const char *id, *title;
-    bool (*is_there)(const report_page *p); /* NULL: always */
     tally_status (*write)(report_page *p);
 } sections[] = {
-    {"comparison",   "Overview",                 NULL,               report_write_comparison  },
-    {"curves",       "More plots",               report_has_held,    report_write_held        },
-    {"summary",      "Results by run",           NULL,               report_write_summary     },
-    {"returns",      "Returns",                  has_returns,        write_returns            },
-    {"loss",         "Loss",                     NULL,               write_loss               },
-    {"accuracy",     "Accuracy",                 NULL,               write_accuracy           },
-    {"classes",      "Evaluation",               report_has_classes, report_write_classes     },
-    {"samples",      "Samples",                  report_has_samples, report_write_samples     },
-    {"scaling",      "Scaling",                  report_has_scaling, report_write_scaling     },
-    {"probes",       "Loss landscape",           has_probes,         report_write_probes      },
-    {"quantization", "Quantization",             has_quantization,   report_write_quantization},
-    {"time",         "Time breakdown",           NULL,               report_write_time        },
-    {"bytes",        "Bytes by tensor and link", NULL,               report_write_tensors     },
-    {"hosts",        "Changes of hosts",         report_has_hosts,   report_write_hosts       },
-    {"others",       "Other metrics",            has_others,         write_others             },
-    {"runs",         "Runs",                     NULL,               report_write_runs        },
+    {"comparison",   "Overview",                 report_write_comparison  },
+    {"curves",       "More plots",               report_write_held        },
+    {"summary",      "Results by run",           report_write_summary     },
+    {"returns",      "Returns",                  write_returns            },
+    {"loss",         "Loss",                     write_loss               },
+    {"accuracy",     "Accuracy",                 write_accuracy           },
+    {"classes",      "Evaluation",               report_write_classes     },
+    {"samples",      "Samples",                  report_write_samples     },
+    {"scaling",      "Scaling",                  report_write_scaling     },
+    {"probes",       "Loss landscape",           report_write_probes      },
+    {"quantization", "Quantization",             report_write_quantization},
+    {"time",         "Time breakdown",           report_write_time        },
+    {"bytes",        "Bytes by tensor and link", report_write_tensors     },
+    {"hosts",        "Changes of hosts",         report_write_hosts       },
+    {"others",       "Other metrics",            write_others             },
+    {"runs",         "Runs",                     report_write_runs        },
 };
-
-enum { SECTIONS = sizeof sections / sizeof *sections };
-
-static bool has_section(const report_page *p, size_t i)
-{
-    return !sections[i].is_there || sections[i].is_there(p);
-}
-
-static void write_contents(report_page *p)
-{
-    sheet_link links[SECTIONS + 1] = {0};
-
-    for (size_t i = 0, n = 0; i < SECTIONS; i++)
-        if (has_section(p, i))
-            links[n++] = (sheet_link){sections[i].id, sections[i].title};
-    sheet_contents(&p->sheet, links);
-}
 
 enum { TITLE_MOST = 5 }; /* runs whose names stand in it */
 
@@ -252,14 +200,11 @@ tally_status report_page_write(report_page *p)
     TALLY_TRY(list_metrics(p));
     if (report_draws(p)) TALLY_TRY(draw_comparisons(p));
     write_title(p);
-    write_contents(p);
     if (p->left_out)
         sheet_say(s, "Left out, since %s cannot be read: %s.",
                   p->left_out == 1 ? "it" : "they", tally_strbuf_text(&p->reasons).at);
-    for (size_t i = 0; i < SECTIONS; i++) {
-        if (!has_section(p, i)) continue;
-        (i ? sheet_folded_section : sheet_section)(s, sections[i].id,
-                                                   sections[i].title);
+    for (size_t i = 0; i < sizeof sections / sizeof *sections; i++) {
+        sheet_section(s, sections[i].id, sections[i].title, i > 0);
         TALLY_TRY(sections[i].write(p));
     }
     sheet_end(s, "Written by tally " TALLY_VERSION

@@ -69,26 +69,11 @@ bool report_part_total(const report_run *r, report_part part, double *seconds);
 /* Bars of the parts that are not 0 everywhere; value[row * REPORT_PARTS + part]. */
 tally_status report_draw_parts(report_page *p, const plot_bars *bars);
 
-/* classes.c: whether some run says what its classes were taken for. */
-bool report_has_classes(const report_page *p);
-
 /* How the metrics of probes.c and of quantization.c begin. */
 #define REPORT_PROBES       "probe/"
 #define REPORT_QUANTIZATION "quantization/"
 
-/* samples.c: whether a player of some run makes any. */
-bool report_has_samples(const report_page *p);
-
-/* hosts.c: whether some run is one of `tally launch --elastic`. */
-bool report_has_hosts(const report_page *p);
-
-/* scaling.c: whether some runs differ in their ranks alone. */
-bool report_has_scaling(const report_page *p);
-
-/* comparison.c: whether there are more curves and final results than the opening shows. */
-bool report_has_held(const report_page *p);
-
-/* What stands under the headings of sections and of their parts. */
+/* The contents of sections and of their parts.  A section without any is left out. */
 tally_status report_write_comparison(report_page *p);
 tally_status report_write_held(report_page *p);
 void report_write_facts(report_page *p);

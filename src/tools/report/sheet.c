@@ -23,6 +23,24 @@ static void add_words(report_sheet *s, const char *words)
         report_add_markdown(&s->text, words);
 }
 
+/* Ends the open group of blocks, unless it is this one. */
+static void enter_group(report_sheet *s, sheet_group group)
+{
+    static const char *const tags[][2] = {
+        [SHEET_NO_GROUP] = {"",                           ""        },
+        [SHEET_FACTS] = {"<dl class=\"facts\">\n",     "</dl>\n" },
+        [SHEET_PICTURES] = {"<div class=\"pictures\">\n", "</div>\n"},
+        [SHEET_TABLES] = {"<div class=\"tables\">\n",   "</div>\n"},
+    };
+
+    if (!is_html(s) || group == s->group) return;
+    s->unfolds = group == SHEET_TABLES && s->pictures == 1;
+    report_add(&s->text, "%s%s", tags[s->group][1],
+               s->unfolds ? "<div class=\"tables beside\">\n" : tags[group][0]);
+    s->group = group;
+    s->pictures = 0;
+}
+
 /* <tag>words</tag>, or the same after `mark`. */
 static void add_line(report_sheet *s, const char *open, const char *close,
                      const char *mark, const char *words)
@@ -46,6 +64,7 @@ void sheet_begin(report_sheet *s, const char *title)
         report_add(&s->text, "</style>\n</head>\n<body>\n<main>\n");
     }
     add_line(s, "<h1>", "</h1>", "# ", title);
+    s->contents_at = s->text.n;
 }
 
 static void end_fold(report_sheet *s)
@@ -55,57 +74,78 @@ static void end_fold(report_sheet *s)
     s->is_in_fold = false;
 }
 
+/* The link leads into a fold, which a browser then opens. */
+static void write_heading(report_sheet *s)
+{
+    const char *id = s->next.id, *suffix = s->folds_next ? "-title" : "";
+
+    end_fold(s);
+    s->is_in_fold = s->folds_next;
+    if (is_html(s))
+        report_add(&s->text,
+                   "</section>\n<section aria-labelledby=\"%s%s\">\n%s<h2 id=\"%s%s\">",
+                   id, suffix,
+                   s->is_in_fold ? "<details class=\"fold\">\n<summary>" : "", id,
+                   suffix);
+    add_line(s, "", s->is_in_fold ? "</h2></summary>" : "</h2>", "## ", s->next.title);
+    if (s->is_in_fold)
+        report_add(&s->text,
+                   is_html(s) ? "<div id=\"%s\">\n"
+                              : "<details><summary>Show</summary>\n\n",
+                   id);
+    if (s->explanation) add_line(s, "<p>", "</p>", "", s->explanation);
+    if (s->link_count < SHEET_MAX_LINKS) s->links[s->link_count++] = s->next;
+    s->next.id = NULL;
+}
+
+/* Precedes each block. */
+static void enter(report_sheet *s, sheet_group group)
+{
+    if (s->next.id) write_heading(s);
+    enter_group(s, group);
+}
+
+static void insert_contents(report_sheet *s)
+{
+    TALLY_SCOPED_STRBUF rest = s->text;
+    const char *text = tally_strbuf_text(&rest).at;
+
+    s->text = (tally_strbuf){.failed = rest.failed};
+    if (rest.failed) return;
+    tally_strbuf_add(&s->text, text, s->contents_at);
+    report_add(&s->text, "<nav aria-label=\"Contents\">\n<ul>\n");
+    for (const sheet_link *link = s->links; link < s->links + s->link_count; link++) {
+        report_add(&s->text, "<li><a href=\"#%s\">", link->id);
+        add_line(s, "", "</a></li>", "", link->title);
+    }
+    report_add(&s->text, "</ul>\n</nav>\n<section>\n%s", text + s->contents_at);
+}
+
 void sheet_end(report_sheet *s, const char *words)
 {
+    enter_group(s, SHEET_NO_GROUP);
     end_fold(s);
-    if (is_html(s)) report_add(&s->text, "</section>\n<footer>\n");
-    add_line(s, "<p>", "</p>", "", words);
-    if (is_html(s)) report_add(&s->text, "</footer>\n</main>\n</body>\n</html>\n");
+    add_line(s, "</section>\n<footer>\n<p>",
+             "</p>\n</footer>\n</main>\n</body>\n</html>", "", words);
+    if (is_html(s)) insert_contents(s);
 }
 
-void sheet_contents(report_sheet *s, const sheet_link *links)
+void sheet_section(report_sheet *s, const char *id, const char *title, bool folded)
 {
-    if (!is_html(s)) return;
-    report_add(&s->text, "<nav aria-label=\"Contents\">\n<ul>\n");
-    for (; links->id; links++) {
-        report_add(&s->text, "<li><a href=\"#%s\">", links->id);
-        report_add_escaped(&s->text, links->title);
-        report_add(&s->text, "</a></li>\n");
-    }
-    report_add(&s->text, "</ul>\n</nav>\n<section>\n");
+    enter_group(s, SHEET_NO_GROUP);
+    s->next = (sheet_link){id, title};
+    s->folds_next = folded;
+    s->explanation = NULL;
 }
 
-void sheet_section(report_sheet *s, const char *id, const char *title)
+void sheet_explain(report_sheet *s, const char *words)
 {
-    end_fold(s);
-    s->pictures = 0;
-    if (is_html(s))
-        report_add(&s->text,
-                   "</section>\n<section aria-labelledby=\"%s\">\n<h2 id=\"%s\">", id,
-                   id);
-    add_line(s, "", "</h2>", "## ", title);
-}
-
-/* The link leads into the fold, which a browser then opens. */
-void sheet_folded_section(report_sheet *s, const char *id, const char *title)
-{
-    end_fold(s);
-    s->is_in_fold = true;
-    s->pictures = 0;
-    if (is_html(s))
-        report_add(&s->text,
-                   "</section>\n<section aria-labelledby=\"%s-title\">\n"
-                   "<details class=\"fold\">\n<summary><h2 id=\"%s-title\">",
-                   id, id);
-    add_line(s, "", "</h2></summary>", "## ", title);
-    if (is_html(s))
-        report_add(&s->text, "<div id=\"%s\">\n", id);
-    else
-        report_add(&s->text, "<details><summary>Show</summary>\n\n");
+    s->explanation = words;
 }
 
 void sheet_part(report_sheet *s, const char *title)
 {
+    enter(s, SHEET_NO_GROUP);
     add_line(s, "<h3>", "</h3>", "### ", title);
 }
 
@@ -117,11 +157,13 @@ void sheet_say(report_sheet *s, const char *format, ...)
     va_start(arguments, format);
     vsnprintf(words, sizeof words, format, arguments);
     va_end(arguments);
+    enter(s, SHEET_NO_GROUP);
     add_line(s, "<p>", "</p>", "", words);
 }
 
 void sheet_code_begin(report_sheet *s)
 {
+    enter(s, SHEET_NO_GROUP);
     s->begun = false;
     report_add(&s->text, "%s", is_html(s) ? "<pre tabindex=\"0\"><code>" : "    ");
 }
@@ -147,67 +189,29 @@ void sheet_code_end(report_sheet *s)
     report_add(&s->text, "%s", is_html(s) ? "</code></pre>\n" : "\n\n");
 }
 
-/* ---- facts ---- */
-
-void sheet_facts_begin(report_sheet *s)
-{
-    if (is_html(s)) report_add(&s->text, "<dl class=\"facts\">\n");
-}
+/* ---- facts and pictures ---- */
 
 void sheet_fact(report_sheet *s, const char *name, const char *value)
 {
     if (!is_html(s)) return;
-    report_add(&s->text, "<div><dt>");
-    report_add_escaped(&s->text, name);
-    report_add(&s->text, "</dt><dd>");
-    report_add_escaped(&s->text, value);
-    report_add(&s->text, "</dd></div>\n");
-}
-
-void sheet_facts_end(report_sheet *s)
-{
-    if (is_html(s)) report_add(&s->text, "</dl>\n");
-}
-
-/* ---- pictures ---- */
-
-void sheet_pictures_begin(report_sheet *s)
-{
-    s->pictures = 0;
-    if (is_html(s)) report_add(&s->text, "<div class=\"pictures\">\n");
+    enter(s, SHEET_FACTS);
+    add_line(s, "<div><dt>", "</dt>", "", name);
+    add_line(s, "<dd>", "</dd></div>", "", value);
 }
 
 void sheet_picture(report_sheet *s, const char *svg, const char *caption,
                    const char *note)
 {
-    s->pictures++;
     if (!is_html(s)) return;
-    report_add(&s->text, "<figure>\n<figcaption>");
-    report_add_escaped(&s->text, caption);
-    report_add(&s->text, "</figcaption>\n%s", svg);
+    enter(s, SHEET_PICTURES);
+    s->pictures++;
+    add_line(s, "<figure>\n<figcaption>", "</figcaption>", "", caption);
+    report_add(&s->text, "%s", svg);
     if (*note) add_line(s, "<p>", "</p>", "", note);
     report_add(&s->text, "</figure>\n");
 }
 
-void sheet_pictures_end(report_sheet *s)
-{
-    if (is_html(s)) report_add(&s->text, "</div>\n");
-}
-
 /* ---- tables ---- */
-
-void sheet_tables_begin(report_sheet *s)
-{
-    s->unfolds = s->pictures == 1;
-    s->pictures = 0;
-    if (is_html(s))
-        report_add(&s->text, "<div class=\"tables%s\">\n", s->unfolds ? " beside" : "");
-}
-
-void sheet_tables_end(report_sheet *s)
-{
-    if (is_html(s)) report_add(&s->text, "</div>\n");
-}
 
 static void begin_html_table(report_sheet *s, bool folded, const char *caption)
 {
@@ -216,8 +220,7 @@ static void begin_html_table(report_sheet *s, bool folded, const char *caption)
     if (folded) {
         report_add(t, "<details%s>\n<summary>", s->unfolds ? " open=\"open\"" : "");
         s->unfolds = false;
-        report_add_escaped(t, caption);
-        report_add(t, "</summary>\n");
+        add_line(s, "", "</summary>", "", caption);
     }
     /* What scrolls must be reached by the keyboard, and say what it is. */
     report_add(t,
@@ -231,8 +234,8 @@ static void begin_html_table(report_sheet *s, bool folded, const char *caption)
 void sheet_table_begin(report_sheet *s, bool folded, const char *caption, size_t count,
                        const char *const *heads)
 {
+    enter(s, folded ? SHEET_TABLES : SHEET_NO_GROUP);
     s->tables++;
-    s->folded = folded;
     s->at = 0;
     s->last = count - 1;
     if (is_html(s))
@@ -370,5 +373,5 @@ void sheet_percent_if(report_sheet *s, bool known, double share)
 void sheet_table_end(report_sheet *s)
 {
     report_add(&s->text, "%s%s\n", is_html(s) ? "</tbody>\n</table>\n</div>" : "",
-               is_html(s) && s->folded ? "\n</details>" : "");
+               s->group == SHEET_TABLES ? "\n</details>" : "");
 }

@@ -9,14 +9,34 @@
 
 typedef enum report_style { REPORT_HTML, REPORT_MARKDOWN } report_style;
 
+/* Consecutive facts, pictures or folded tables stand side by side.  The first table after a single picture
+ * is open, beside it. */
+typedef enum sheet_group {
+    SHEET_NO_GROUP,
+    SHEET_FACTS,
+    SHEET_PICTURES,
+    SHEET_TABLES
+} sheet_group;
+
+enum { SHEET_MAX_LINKS = 24 };
+
+typedef struct sheet_link {
+    const char *id, *title;
+} sheet_link;
+
 typedef struct report_sheet {
     report_style style;
     tally_strbuf text;
-    int tables;      /* so far */
-    bool begun;      /* a line of code has a word */
-    bool folded;     /* the open one */
+    int tables;                        /* so far */
+    bool begun;                        /* a line of code has a word */
+    sheet_group group;                 /* the open one */
+    sheet_link links[SHEET_MAX_LINKS]; /* the table of contents */
+    size_t link_count, contents_at;
+    sheet_link next; /* a section that has no contents yet, or NULLs */
+    const char *explanation;
+    bool folds_next;
     bool is_in_fold; /* of a section */
-    int pictures;    /* of the last row of them */
+    int pictures;    /* in that group */
     bool unfolds;    /* the next folded table */
     size_t at, last; /* the cell of a row that comes next, and the last one */
 } report_sheet;
@@ -27,9 +47,10 @@ void report_add_css(tally_strbuf *text);
 void sheet_begin(report_sheet *s, const char *title);
 void sheet_end(report_sheet *s, const char *words); /* at the foot */
 
-/* A section; id: a word of letters, for links. */
-void sheet_section(report_sheet *s, const char *id, const char *title);
-void sheet_folded_section(report_sheet *s, const char *id, const char *title);
+/* A section; id: a word of letters, for links.  It is left out if nothing but its explanation
+ * follows.  The texts must last until sheet_end. */
+void sheet_section(report_sheet *s, const char *id, const char *title, bool folded);
+void sheet_explain(report_sheet *s, const char *words);
 void sheet_part(report_sheet *s, const char *title); /* of a section */
 void sheet_say(report_sheet *s, const char *format, ...) TALLY_PRINTF(2, 3);
 
@@ -39,27 +60,11 @@ void sheet_code_word(report_sheet *s, const char *word);
 void sheet_code_end(report_sheet *s);
 
 /* A few numbers that stand out, HTML only: "98.4 %" under "Test accuracy". */
-void sheet_facts_begin(report_sheet *s);
 void sheet_fact(report_sheet *s, const char *name, const char *value);
-void sheet_facts_end(report_sheet *s);
 
-typedef struct sheet_link {
-    const char *id, *title;
-} sheet_link;
-
-/* Links to sections; the list ends with NULL. */
-void sheet_contents(report_sheet *s, const sheet_link *links);
-
-/* Pictures side by side, HTML only; svg is markup already. */
-void sheet_pictures_begin(report_sheet *s);
+/* A picture, HTML only; svg is markup already. */
 void sheet_picture(report_sheet *s, const char *svg, const char *caption,
                    const char *note); /* under it; "": none */
-void sheet_pictures_end(report_sheet *s);
-
-/* Folded tables side by side, until one is opened.  Of one picture alone the first is
- * open, beside it. */
-void sheet_tables_begin(report_sheet *s);
-void sheet_tables_end(report_sheet *s);
 
 /* A table; `folded`: the reader opens it.  A head "#seconds" stands over numbers. Cells
  * follow, row by row: the first of a row is its head. */

@@ -87,15 +87,13 @@ static void write_best(view *v, const tally_trial *best)
     TALLY_SCOPED_STRBUF command = {0};
     char text[64];
 
-    sheet_section(s, "best", "Best trial");
-    sheet_facts_begin(s);
+    sheet_section(s, "best", "Best trial", false);
     snprintf(text, sizeof text, "%.4g", best->loss);
     sheet_fact(s, "Validation loss", text);
     snprintf(text, sizeof text, "%.2f %%", 100 * best->accuracy);
     if (!isnan(best->accuracy)) sheet_fact(s, "Validation accuracy", text);
     snprintf(text, sizeof text, "%zu", (size_t)(best - v->search->trials) + 1);
     sheet_fact(s, "Trial", text);
-    sheet_facts_end(s);
     tune_settings_command(v->plan, best->at, v->validate, &command);
     sheet_code_begin(s);
     if (command.at) sheet_code_word(s, command.at);
@@ -110,7 +108,7 @@ static tally_status write_effects(view *v)
     report_sheet *s = &v->page.sheet;
     char text[TALLY_CHOSEN_MOST];
 
-    sheet_section(s, "mattered", "Hyperparameter importance");
+    sheet_section(s, "mattered", "Hyperparameter importance", false);
     if (!v->known) {
         sheet_say(s, "Too few trials have finished, or their losses are all equal.");
         return TALLY_OK;
@@ -126,10 +124,8 @@ static tally_status write_effects(view *v)
         sheet_words(s, text);
     }
     sheet_table_end(s);
-    sheet_pictures_begin(s);
     for (size_t d = 0; d < v->search->range_count; d++)
         TALLY_TRY(draw(v, d));
-    sheet_pictures_end(s);
     return TALLY_OK;
 }
 
@@ -186,7 +182,7 @@ static tally_status write_trials(view *v)
     heads[columns++] = "#accuracy";
     heads[columns++] = "#seconds";
     heads[columns++] = "status";
-    sheet_section(&v->page.sheet, "trials", "Trials");
+    sheet_section(&v->page.sheet, "trials", "Trials", false);
     sheet_table_begin(&v->page.sheet, false, "Trials, best first", columns, heads);
     for (size_t i = 0; i < n; i++)
         write_trial(v, sorted[i]);
@@ -197,16 +193,9 @@ static tally_status write_trials(view *v)
 
 static tally_status write_sheet(view *v, const tally_trial *best)
 {
-    static const sheet_link links[] = {
-        {"best",     "Best trial"               },
-        {"mattered", "Hyperparameter importance"},
-        {"trials",   "Trials"                   },
-        {NULL,       NULL                       }
-    };
     report_sheet *s = &v->page.sheet;
 
     sheet_begin(s, "Tally tune");
-    sheet_contents(s, links);
     write_best(v, best);
     TALLY_TRY(write_effects(v));
     TALLY_TRY(write_trials(v));

@@ -8,33 +8,23 @@ static const char hostile[] = "</title><script>alert(1)</script>\"'&|`";
 static void write_everything(report_sheet *s)
 {
     const char *heads[] = {hostile, hostile};
-    const sheet_link links[] = {
-        {"id", hostile},
-        {NULL, NULL   }
-    };
 
     sheet_begin(s, hostile);
-    sheet_contents(s, links);
-    sheet_section(s, "id", hostile);
+    sheet_section(s, "id", hostile, false);
+    sheet_explain(s, hostile);
     sheet_part(s, hostile);
     sheet_say(s, "%s", hostile);
     sheet_code_begin(s);
     sheet_code_word(s, hostile);
     sheet_code_end(s);
-    sheet_facts_begin(s);
     sheet_fact(s, hostile, hostile);
-    sheet_facts_end(s);
-    sheet_pictures_begin(s);
     sheet_picture(s, "<svg/>", hostile, hostile);
-    sheet_pictures_end(s);
-    sheet_tables_begin(s);
     sheet_table_begin(s, true, hostile, 2, heads);
     sheet_words(s, hostile);
     sheet_number(s, 0.93999999999999995);
     sheet_words(s, hostile);
     sheet_percent(s, 0.93999999999999995);
     sheet_table_end(s);
-    sheet_tables_end(s);
     sheet_end(s, hostile);
 }
 
@@ -55,7 +45,7 @@ Test(report_sheet, no_words_become_markup)
     expect_ok(tally_strbuf_status(&s.text));
     cr_assert(eq(sz, count(s.text.at, "<script"), 0));
     cr_assert(eq(sz, count(s.text.at, "</title>"), 1));
-    cr_assert(eq(sz, count(s.text.at, "&lt;script&gt;alert(1)&lt;/script&gt;"), 18));
+    cr_assert(eq(sz, count(s.text.at, "&lt;script&gt;alert(1)&lt;/script&gt;"), 19));
     tally_strbuf_close(&s.text);
 }
 
@@ -116,22 +106,38 @@ Test(report_sheet, the_first_table_of_a_lone_picture_is_open)
     for (size_t pictures = 0; pictures < 3; pictures++) {
         report_sheet s = {.style = REPORT_HTML};
 
-        sheet_pictures_begin(&s);
         for (size_t i = 0; i < pictures; i++)
             sheet_picture(&s, "<svg/>", "Loss", "");
-        sheet_pictures_end(&s);
         for (size_t row = 0; row < 2; row++) {
-            sheet_tables_begin(&s);
             for (size_t i = 0; i < 2; i++) {
                 sheet_table_begin(&s, true, "Times", 1, heads);
                 sheet_table_end(&s);
             }
-            sheet_tables_end(&s);
+            sheet_say(&s, "The next tables are another group.");
         }
         cr_assert(eq(sz, count(s.text.at, "<details open"), pictures == 1));
         cr_assert(eq(sz, count(s.text.at, "<details"), 4));
         tally_strbuf_close(&s.text);
     }
+}
+
+Test(report_sheet, a_section_without_contents_is_left_out)
+{
+    report_sheet s = {.style = REPORT_HTML};
+
+    sheet_begin(&s, "Title");
+    sheet_section(&s, "empty", "empty", true);
+    sheet_explain(&s, "empty");
+    sheet_section(&s, "full", "Full", true);
+    sheet_picture(&s, "<svg/>", "Loss", "");
+    sheet_section(&s, "last", "empty", false);
+    sheet_end(&s, "End");
+    const char *body = strstr(s.text.at, "<body>");
+
+    cr_assert(eq(sz, count(body, "empty"), 0));
+    cr_assert(eq(sz, count(body, "href=\"#full\""), 1));
+    cr_assert(eq(sz, count(body, "<div"), count(body, "</div>")));
+    tally_strbuf_close(&s.text);
 }
 
 Test(report_sheet, markdown_is_a_table_of_as_many_cells)

@@ -234,15 +234,11 @@ static tally_status write_page(html_page *p, const html_section *sections,
                                html_output output)
 {
     report_sheet *s = &p->report.sheet;
-    sheet_link links[HTML_MAX_SECTIONS + 1] = {0};
 
-    for (size_t i = 0; sections[i].id; i++)
-        links[i] = (sheet_link){sections[i].id, sections[i].title};
     p->report.files.path = output.plots;
     sheet_begin(s, p->title);
-    sheet_contents(s, links);
     for (size_t i = 0; sections[i].id; i++) {
-        sheet_section(s, sections[i].id, sections[i].title);
+        sheet_section(s, sections[i].id, sections[i].title, false);
         TALLY_TRY(sections[i].write(p));
     }
     sheet_end(s, "Written by tally " TALLY_VERSION ".");

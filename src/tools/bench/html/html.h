@@ -6,7 +6,7 @@
 #include "tools/bench/bench.h"
 #include "tools/report/charts.h"
 
-enum { HTML_MAX_FIELDS = 10, HTML_MAX_ROWS = 64, HTML_MAX_SECTIONS = 8 };
+enum { HTML_MAX_FIELDS = 10, HTML_MAX_ROWS = 64 };
 
 /* A value of each row.  A list of them ends with a NULL key. */
 typedef struct html_field {

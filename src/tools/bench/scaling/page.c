@@ -45,11 +45,9 @@ static tally_status draw(html_page *p)
     static const html_chart causes = {"time", "Seconds by cause", "seconds", "cause",
                                       1,      scaling_parts};
 
-    sheet_pictures_begin(&p->report.sheet);
     if (html_number(json_array_get(p->rows, 0), "speedup") > 0)
         TALLY_TRY(draw_curve(p));
     TALLY_TRY(html_bars(p, &causes));
-    sheet_pictures_end(&p->report.sheet);
     return TALLY_OK;
 }
 

@@ -64,7 +64,6 @@ static void write_lines(html_page *p, const char *key)
 
 static tally_status write_costs(html_page *p)
 {
-    sheet_pictures_begin(&p->report.sheet);
     TALLY_TRY(draw(p, (plot_caption){"step-time", "Time per step"},
                    (plot_axis){"milliseconds", "step_ms", .may_be_logarithmic = true,
                                .includes_zero = true}));
@@ -74,7 +73,6 @@ static tally_status write_costs(html_page *p)
     TALLY_TRY(draw(
         p, (plot_caption){"efficiency", "Efficiency"},
         (plot_axis){"efficiency", "efficiency", PLOT_SHARE, .includes_zero = true}));
-    sheet_pictures_end(&p->report.sheet);
     html_table(p, "One step", false, fields);
     sheet_say(&p->report.sheet, "%s", STRATEGIES_LEGEND);
     write_lines(p, "notes");

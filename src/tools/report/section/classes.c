@@ -8,13 +8,6 @@
 
 enum { SHOWN = 20 }; /* most classes in a confusion matrix */
 
-bool report_has_classes(const report_page *p)
-{
-    for (size_t k = 0; k < p->count; k++)
-        if (p->runs[k].verdict) return true;
-    return false;
-}
-
 static const char *name_of(const json_t *evaluation, size_t class)
 {
     return json_string_value(
@@ -98,7 +91,7 @@ static void write_regression(report_page *p, size_t k)
 
 tally_status report_write_classes(report_page *p)
 {
-    sheet_say(
+    sheet_explain(
         &p->sheet,
         "In a confusion matrix, rows are true classes and columns are "
         "predictions. Recall is the share of a class's samples that were "
@@ -107,12 +100,9 @@ tally_status report_write_classes(report_page *p)
     for (size_t k = 0; k < p->count; k++) {
         size_t n = json_array_size(json_object_get(p->runs[k].verdict, "classes"));
 
-        if (!p->runs[k].verdict) continue;
-        sheet_tables_begin(&p->sheet);
-        if (n == 0) write_regression(p, k);
+        if (p->runs[k].verdict && n == 0) write_regression(p, k);
         if (n > 0 && n <= SHOWN) write_confusion(p, k, n);
         if (n > 0) write_class_scores(p, k, n);
-        sheet_tables_end(&p->sheet);
     }
     return TALLY_OK;
 }

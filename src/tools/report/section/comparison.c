@@ -125,16 +125,9 @@ static void show(report_page *p, report_picture *picture)
 
 tally_status report_write_held(report_page *p)
 {
-    sheet_pictures_begin(&p->sheet);
     for (size_t i = 0; i < p->held_count; i++)
         if (p->held[i].svg) show(p, &p->held[i]);
-    sheet_pictures_end(&p->sheet);
     return TALLY_OK;
-}
-
-bool report_has_held(const report_page *p)
-{
-    return p->sheet.style == REPORT_HTML && p->held_count > MAX_OPENING_PLOTS;
 }
 
 static void write_plots(report_page *p)
@@ -154,7 +147,6 @@ static void write_plots(report_page *p)
     };
     size_t shown = 0;
 
-    sheet_pictures_begin(&p->sheet);
     for (size_t w = 0; w < sizeof wanted / sizeof *wanted; w++) {
         const char *name =
             report_format(p, "%s%s %s", wanted[w][0], wanted[w][1], wanted[w][2]);
@@ -164,16 +156,13 @@ static void write_plots(report_page *p)
                 shown++ < MAX_OPENING_PLOTS)
                 show(p, at);
     }
-    sheet_pictures_end(&p->sheet);
 }
 
 tally_status report_write_comparison(report_page *p)
 {
     if (p->count == 1) report_write_facts(p);
     write_table(p);
-    if (p->held_count > MAX_OPENING_PLOTS)
-        write_plots(p);
-    else if (p->held_count)
-        return report_write_held(p);
+    if (p->held_count <= MAX_OPENING_PLOTS) return report_write_held(p);
+    write_plots(p);
     return TALLY_OK;
 }

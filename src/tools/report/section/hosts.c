@@ -1,17 +1,7 @@
 /* hosts.c — the changes of hosts in each run of `tally launch --elastic`. */
 
-#include "base/file.h"
 #include "data/json.h"
 #include "tools/report/page.h"
-
-/* OUT/elastic.json (cli/elastic/history.h); NULL if the run has none that can be read. */
-static json_t *read_history(const report_run *r)
-{
-    char path[TALLY_PATH_MOST];
-
-    return tally_path(path, "%s/elastic.json", r->path) ? NULL
-                                                        : json_load_file(path, 0, NULL);
-}
 
 static void write_events(report_page *p, const json_t *events, const char *label)
 {
@@ -32,20 +22,12 @@ static void write_events(report_page *p, const json_t *events, const char *label
     sheet_table_end(&p->sheet);
 }
 
-bool report_has_hosts(const report_page *p)
-{
-    for (size_t k = 0; k < p->count; k++) {
-        json_auto_t *history = read_history(&p->runs[k]);
-
-        if (history) return true;
-    }
-    return false;
-}
-
+/* Skips a run without a readable elastic.json (cli/elastic/history.h). */
 tally_status report_write_hosts(report_page *p)
 {
     for (size_t k = 0; k < p->count; k++) {
-        json_auto_t *history = read_history(&p->runs[k]);
+        json_auto_t *history = json_load_file(
+            report_format(p, "%s/elastic.json", p->runs[k].path), 0, NULL);
 
         if (history) write_events(p, json_object_get(history, "events"), p->name[k]);
     }

@@ -52,12 +52,7 @@ static tally_status write_part(report_page *p, const indexed *of)
     if (!report_has_entries(p, of->metric)) return TALLY_OK;
     sheet_part(s, of->heading);
     sheet_say(s, "%s", of->explanation);
-    if (report_draws(p)) {
-        sheet_pictures_begin(s);
-        TALLY_TRY(draw(p, of));
-        sheet_pictures_end(s);
-    }
-    sheet_tables_begin(s);
+    TALLY_TRY(draw(p, of));
     sheet_table_begin(s, true, of->table, 3, of->heads);
     for (size_t k = 0; k < p->count; k++)
         for (size_t i = 0; i < p->runs[k].entry_count; i++) {
@@ -69,7 +64,6 @@ static tally_status write_part(report_page *p, const indexed *of)
             sheet_number(s, e->value);
         }
     sheet_table_end(s);
-    sheet_tables_end(s);
     return TALLY_OK;
 }
 

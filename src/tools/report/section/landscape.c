@@ -221,9 +221,7 @@ tally_status report_draw_landscapes(report_page *p, const char *probe)
     if (!any) return TALLY_OK;
     const frame f = measure(p, of);
 
-    sheet_pictures_begin(&p->sheet);
     for (size_t k = 0; k < p->count; k++)
         if (of[k].rows) TALLY_TRY(draw_one(p, probe, k, &of[k], &f));
-    sheet_pictures_end(&p->sheet);
     return TALLY_OK;
 }

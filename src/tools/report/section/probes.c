@@ -73,20 +73,19 @@ static tally_status draw_landscapes(report_page *p)
 
 tally_status report_write_probes(report_page *p)
 {
+    size_t first = 0;
+
+    while (first < p->metric_count && !figure_of(p, first))
+        first++;
+    if (first == p->metric_count) return TALLY_OK;
     write_metrics(p);
-    if (report_draws(p)) {
-        TALLY_TRY(draw_landscapes(p));
-        sheet_pictures_begin(&p->sheet);
-        TALLY_TRY(draw_lines(p));
-        sheet_pictures_end(&p->sheet);
-    }
-    sheet_tables_begin(&p->sheet);
+    if (report_draws(p)) TALLY_TRY(draw_landscapes(p));
+    TALLY_TRY(draw_lines(p));
     for (size_t i = 0; i < p->metric_count; i++) {
         report_chart chart = {.title = p->metrics[i], .metrics = {p->metrics[i]}};
 
         if (figure_of(p, i) && has_history(p, chart.title))
             report_write_rows(p, &chart);
     }
-    sheet_tables_end(&p->sheet);
     return TALLY_OK;
 }

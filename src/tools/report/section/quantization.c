@@ -56,7 +56,7 @@ static void write_run(report_sheet *s, const report_run *r, const char *label)
 
 tally_status report_write_quantization(report_page *p)
 {
-    sheet_say(
+    sheet_explain(
         &p->sheet,
         "What rounding does to each weight tensor, to the input that it multiplies "
         "and to the gradient of the result, on one batch at the last checkpoint, "

@@ -193,14 +193,10 @@ tally_status report_write_ranks(report_page *p)
     if (report_draws(p) && p->count > REPORT_DRAWN_MOST)
         sheet_say(&p->sheet, "Too many runs to plot; see the tables.");
     else if (report_draws(p)) {
-        sheet_pictures_begin(&p->sheet);
         for (size_t k = 0; k < p->count; k++)
             if (ranks_of(&p->runs[k]) > 1) TALLY_TRY(draw_run(p, k));
-        sheet_pictures_end(&p->sheet);
     }
-    sheet_tables_begin(&p->sheet);
     for (size_t k = 0; k < p->count; k++)
         if (ranks_of(&p->runs[k]) > 1) write_ranks(p, &p->runs[k], p->name[k]);
-    sheet_tables_end(&p->sheet);
     return TALLY_OK;
 }

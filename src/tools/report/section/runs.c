@@ -112,9 +112,7 @@ tally_status report_write_runs(report_page *p)
         sheet_say(&p->sheet,
                   "Command line with the options that differ from the defaults:");
         write_command(p, &p->runs[k], defaults);
-        sheet_tables_begin(&p->sheet);
         write_manifest(p, &p->runs[k], p->name[k]);
-        sheet_tables_end(&p->sheet);
     }
     json_decref(defaults);
     tally_settings_close(&usual);

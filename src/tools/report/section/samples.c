@@ -16,23 +16,6 @@ enum {
     BYTES_MOST = 1 << 28
 };
 
-static bool find(const report_run *r, char path[TALLY_PATH_MOST])
-{
-    bool fits = tally_path(path, "%s/samples.csv", r->path) == TALLY_OK;
-
-    tally_error_clear();
-    return fits && tally_file_exists(path);
-}
-
-bool report_has_samples(const report_page *p)
-{
-    char path[TALLY_PATH_MOST];
-
-    for (size_t k = 0; k < p->count; k++)
-        if (find(&p->runs[k], path)) return true;
-    return false;
-}
-
 /* Whether the samples are one-channel images; size <- their height and width. */
 static bool is_image(const report_run *r, size_t features, size_t size[2])
 {
@@ -157,15 +140,13 @@ static tally_status draw(report_page *p, size_t k, const char *path)
 
 tally_status report_write_samples(report_page *p)
 {
-    char path[TALLY_PATH_MOST];
-
-    sheet_say(
+    sheet_explain(
         &p->sheet,
         "Output of the generator: the first samples of samples.csv in the run folder.");
-    if (!report_draws(p)) return TALLY_OK;
-    sheet_pictures_begin(&p->sheet);
-    for (size_t k = 0; k < p->count; k++)
-        if (find(&p->runs[k], path)) TALLY_TRY(draw(p, k, path));
-    sheet_pictures_end(&p->sheet);
+    for (size_t k = 0; k < p->count && report_draws(p); k++) {
+        const char *path = report_format(p, "%s/samples.csv", p->runs[k].path);
+
+        if (tally_file_exists(path)) TALLY_TRY(draw(p, k, path));
+    }
     return TALLY_OK;
 }

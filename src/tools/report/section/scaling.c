@@ -176,14 +176,6 @@ static double speedup_of(const scaling *s, const report_line *of, size_t k,
            (efficiency ? s->ranks[first] / s->ranks[k] : 1);
 }
 
-bool report_has_scaling(const report_page *p)
-{
-    scaling s;
-
-    find_lines(&s, p);
-    return s.count > 0;
-}
-
 /* ---- plots ---- */
 
 static plot_chart chart_of(report_page *page, const scaling *s, bool efficiency)
@@ -279,6 +271,7 @@ tally_status report_write_scaling(report_page *p)
     scaling s;
 
     find_lines(&s, p);
+    if (!s.count) return TALLY_OK;
     sheet_say(
         &p->sheet,
         "Speedup is throughput relative to the run on one host with an ordinary "
@@ -288,12 +281,8 @@ tally_status report_write_scaling(report_page *p)
         report_omitted(p, report_all(p) & ~s.timed,
                        report_format(p, "fewer than %d timed steps", STEPS_LEAST)),
         report_omitted(p, s.timed & ~s.listed, "no comparable run on other ranks"));
-    if (report_draws(p)) {
-        sheet_pictures_begin(&p->sheet);
-        TALLY_TRY(draw(p, &s, false));
-        TALLY_TRY(draw(p, &s, true));
-        sheet_pictures_end(&p->sheet);
-    }
+    TALLY_TRY(draw(p, &s, false));
+    TALLY_TRY(draw(p, &s, true));
     write_table(p, &s);
     return TALLY_OK;
 }

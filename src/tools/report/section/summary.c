@@ -98,7 +98,6 @@ void report_write_facts(report_page *p)
     const double bytes = report_run_per_step(r, REPORT_ALL_BYTES);
     char time[CLI_QUANTITY_MOST], size[CLI_SCALED_MAX];
 
-    sheet_facts_begin(s);
     add_fact(s, tested ? "test accuracy" : "validation accuracy",
              100 * (tested
                         ? report_run_last(r, "test/accuracy")
@@ -115,7 +114,6 @@ void report_write_facts(report_page *p)
     if (isfinite(bytes))
         sheet_fact(s, "gradient bytes per step, all ranks",
                    cli_scaled(bytes, "B", size));
-    sheet_facts_end(s);
 }
 
 /* ---- a row for each run ---- */

@@ -153,11 +153,9 @@ static tally_status draw(report_page *p)
         sheet_say(&p->sheet, "Too many runs to plot; see the tables.");
         return TALLY_OK;
     }
-    sheet_pictures_begin(&p->sheet);
     for (size_t k = 0; k < p->count; k++)
         TALLY_TRY(has_ledger(&p->runs[k]) ? draw_ledger(p, &p->runs[k], p->name[k])
                                           : draw_shares(p, k));
-    sheet_pictures_end(&p->sheet);
     return TALLY_OK;
 }
 
@@ -177,12 +175,10 @@ tally_status report_write_tensors(report_page *p)
         if (*p->runs[k].note)
             sheet_say(s, "%s has no tensors: %s.", p->name[k], p->runs[k].note);
     TALLY_TRY(draw(p));
-    sheet_tables_begin(s);
     for (size_t k = 0; k < p->count; k++) {
         if (!p->runs[k].tensor_count) continue;
         if (has_bytes(&p->runs[k])) write_ledger(p, &p->runs[k], p->name[k]);
         write_shares(p, &p->runs[k], p->name[k]);
     }
-    sheet_tables_end(s);
     return TALLY_OK;
 }

@@ -71,16 +71,13 @@ static tally_status draw_runs(report_page *p)
         sublabels[bars.rows] = p->used_ranks[k];
         labels[bars.rows++] = p->name[k];
     }
-    if (!report_draws(p) || bars.rows == 0) return TALLY_OK;
+    if (bars.rows == 0) return TALLY_OK;
     bars.caption.note = report_note_of_steps(
         p,
         report_format(p, "%s%s", report_omitted(p, omitted, "no phases"), caption.note),
         &samples);
-    sheet_pictures_begin(&p->sheet);
     TALLY_TRY(report_draw_parts(p, &bars));
-    TALLY_TRY(draw_shares(p, &bars, value, &samples));
-    sheet_pictures_end(&p->sheet);
-    return TALLY_OK;
+    return draw_shares(p, &bars, value, &samples);
 }
 
 static bool is_logged(const report_page *p, report_part part)
@@ -222,9 +219,7 @@ tally_status report_write_time(report_page *p)
         "reducing. Apply: the optimizer step. Exchange: communication that "
         "is not broken down further.");
     TALLY_TRY(draw_runs(p));
-    sheet_tables_begin(&p->sheet);
     write_runs(p);
-    sheet_tables_end(&p->sheet);
     report_write_stages(p);
     TALLY_TRY(write_stragglers(p));
     TALLY_TRY(report_write_ranks(p));
