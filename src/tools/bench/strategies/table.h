@@ -46,7 +46,7 @@ strategies_figures strategies_figures_of(const strategies_row *row);
     "layer group of pdadmm divide the samples, and also exchange unquantized sums.\n"
 
 #define STRATEGIES_SPEEDUP_NOTE                                                        \
-    "speedup: over one host, allowing for extra epochs; empty for ADMM. tally bench train compares accuracy"
+    "speedup: allows for extra epochs, and is empty for ADMM; tally bench train compares accuracy"
 
 typedef struct strategies_table {
     const strategies_job *job;
