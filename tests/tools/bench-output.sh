@@ -18,6 +18,7 @@ holds "[(x['strategy'], x['hosts'], x['seeds']) for x in rows] == [(m, n, [1, 2]
 cp out first.json
 grep -q "run 10 of 10" err || fail "no progress: $(<err)"
 [[ -s paper/report.html && -s paper/plots/final-loss-hosts.svg ]] || fail "no report: $(ls paper paper/plots)"
+"$TALLY" report paper --format markdown >again.md && grep -q "^| half | 3 | 2 |" again.md || fail "a later report lacks the name"
 "$TALLY" train job.ini --compression topk --compression.k 0.5 --hosts 2 --link 1gbit,50us --seed 2 --quiet --output alone || fail train
 own=paper/half/hosts-2/seed-2
 diff <(grep -Ev '"(out|run|manifest)"' alone/manifest.json) <(grep -Ev '"(out|run|manifest)"' $own/manifest.json) ||

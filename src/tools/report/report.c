@@ -16,7 +16,9 @@
 #include "tools/report/report.h"
 
 #include "base/file.h"
+#include "base/spec/pairs.h"
 #include "data/io/file_name.h"
+#include "data/json.h"
 #include "run/checkpoint/rewind/outputs.h"
 #include "tools/report/annotations.h"
 #include "tools/report/events.h"
@@ -222,6 +224,17 @@ static void add_word(found_runs *j, report_page *p, const char *word)
     if (j->count == before) add_folder(j, folder, title);
 }
 
+/* The name that --compare of tally bench train gave to the method, or NULL. */
+static const char *stored_title(report_page *p, const char *folder)
+{
+    json_auto_t *record =
+        json_load_file(report_format(p, "%s/bench.json", folder), 0, NULL);
+    const tally_substring name =
+        tally_spec_value(NULL, tally_json_text_at(record, "method"), "name");
+
+    return name.length ? report_format(p, "%.*s", (int)name.length, name.at) : NULL;
+}
+
 /* Skips unreadable folders; if none can be read, returns the last error. */
 static tally_status read_runs(const report_job *given, report_page *p)
 {
@@ -237,7 +250,8 @@ static tally_status read_runs(const report_job *given, report_page *p)
         tally_status status = report_run_open(&p->runs[p->count], j->folders[i]);
 
         if (status == TALLY_OK)
-            p->runs[p->count++].title = j->titles[i];
+            p->runs[p->count++].title =
+                j->titles[i] ? j->titles[i] : stored_title(p, j->folders[i]);
         else if (status == TALLY_MEMORY || (p->count == 0 && i + 1 == j->count))
             return status;
         else
