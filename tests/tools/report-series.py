@@ -180,7 +180,7 @@ def check_opening() -> None:
 
 def check_identity() -> None:
     """Only the runs named "same" are averaged."""
-    for folder in "model", "data", "placement", "nodes", "machine", "plugin", "extended", "clock":
+    for folder in "model", "data", "placement", "nodes", "machine", "plugin", "extended", "clock", "weights":
         assert [row[2] for row in opening(folder)[2:]] == ["1", "2"], (folder, opening(folder))
         assert len(lines(f"{folder}/loss-steps")) == 2
     head, _, simulated, measured = opening("clock")

@@ -92,6 +92,15 @@ static bool is_resumed(const report_run *r)
     return json_array_size(json_object_get(r->manifest, TALLY_RESUMES_KEY)) > 0;
 }
 
+/* Weights of --init-from have no checksum, but other held-out rows alone change their loss less than this. */
+static bool began_far_apart(const report_run *a, const report_run *b)
+{
+    const double x = report_run_last(a, "initial/loss"),
+                 y = report_run_last(b, "initial/loss");
+
+    return *report_run_option(a, "start") && fabs(x - y) > fmax(fmin(x, y), 0.5);
+}
+
 const char *report_recorded_causes(const report_run *a, const report_run *b,
                                    const char *name)
 {
@@ -109,7 +118,7 @@ const char *report_recorded_causes(const report_run *a, const report_run *b,
     /* The seed chooses the held-out rows, and thus the initial loss and some derived options.  A resume may
      * have changed the options, however. */
     if (strcmp(report_run_option(a, "seed"), report_run_option(b, "seed")) != 0 &&
-        (strcmp(name, "initial") == 0 ||
+        ((strcmp(name, "initial") == 0 && !began_far_apart(a, b)) ||
          (strcmp(name, "options") == 0 && !is_resumed(a) && !is_resumed(b))))
         return NULL;
     if (strcmp(name, "transport") == 0 &&
