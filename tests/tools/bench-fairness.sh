@@ -44,6 +44,17 @@ steps=$("$TALLY" bench "${race[@]}" --baseline none --json | field target_steps)
 holds "all(x['seeds'] == [7, 8] and x['loss_by_seed'] == [$a, $b] and near(x['final_loss_std'], abs($a - $b) / 2 ** 0.5) and
     x['target_steps'] == $steps < x['planned_steps'] for x in rows)" "${race[@]}" --finish
 
+# ---- a page has the tables of the terminal ----
+for topic in "train --compare vote,allreduce:lr=1e300 --target 0.1 --finish" "scaling --strategy vote"; do
+    read -ra words <<<"$topic"
+    "$TALLY" bench "${words[@]}" "${data[@]}" --hosts 2 --steps 4 --rounds 1 --html "$work/${words[0]}.html" \
+        >"$work/out" 2>"$work/err" || fail "$topic: $(<"$work/err")"
+    for part in "final test accuracy" "global batch" busiest signum; do
+        [ "$(grep -l "$part" "$work/out" "$work/${words[0]}.html" | wc -l)" -eq 2 ] || fail "$topic lacks $part"
+    done
+done
+grep -q diverged "$work/train.html" || fail "the page lacks the failed row"
+
 # ---- tuning ----
 short=(--steps 20 --rounds 1)
 holds "all(x['trials'] == 4 and x['lr'] > 1e-4 and x['tuned'] == 'lr=%g' % x['lr'] for x in $every)" \

@@ -17,6 +17,7 @@ identifiers() { grep -r --include=manifest.json --exclude-dir=checkpoints '^  "r
 holds "[(x['strategy'], x['hosts'], x['seeds']) for x in rows] == [(m, n, [1, 2]) for m in ('vote', 'half') for n in (2, 3)]" "${paper[@]}"
 cp out first.json
 grep -q "run 10 of 10" err || fail "no progress: $(<err)"
+grep -q "optimizer: signum in vote; adamw in half$" err || fail "no warning of the recipes: $(<err)"
 [[ -s paper/report.html && -s paper/plots/final-loss-hosts.svg ]] || fail "no report: $(ls paper paper/plots)"
 "$TALLY" report paper --format markdown >again.md && grep -q "^| half | 3 | 2 |" again.md || fail "a later report lacks the name"
 "$TALLY" train job.ini --compression topk --compression.k 0.5 --hosts 2 --link 1gbit,50us --seed 2 --quiet --output alone || fail train
@@ -50,10 +51,11 @@ for attempt in 1 2; do
 done
 grep -q "vote on 2 hosts, round 1, already finished" err || fail "after a kill: $(<err)"
 
-tuned=(train job.ini --compare vote --hosts 2 --baseline none --trials 2 --output tuned)
+tuned=(train job.ini --compare vote --hosts 2 --baseline none --trials 2 --output tuned --html tuned/page.html)
 holds "rows[0]['tuned']" "${tuned[@]}" --rounds 1
 holds "rows[0]['tuned'] == 'lr=%g' % float(json.load(open('tuned/vote/hosts-2/seed-2/manifest.json'))['options']['rate'])" \
     "${tuned[@]}" --rounds 2
+[[ -s tuned/page.html ]] || fail "no page in a new folder"
 ! grep -q tuning err || fail "the search was repeated"
 
 # ---- refusals ----
@@ -62,6 +64,7 @@ expect 8 "--steps was 6, and is now 7" "$TALLY" bench "${paper[@]}" --steps 7 --
 expect 8 "--same-recipe was not given" "$TALLY" bench "${paper[@]}" --same-recipe
 expect 8 "with the method topk:k=0.5,name=half" "$TALLY" bench "${paper[@]}" --compare topk:k=0.25,name=half
 expect 2 "would share the folder" "$TALLY" bench "${paper[@]}" --compare vote,sign:name=vote
+expect 2 "the name plots is reserved" "$TALLY" bench "${paper[@]}" --compare vote:name=plots
 expect 2 "a report takes at most" "$TALLY" bench "${paper[@]}" --rounds 100
 mkdir -p mine/vote/hosts-2
 cp -r alone mine/vote/hosts-2/seed-1

@@ -127,7 +127,7 @@ awk -F, 'NR == 1 { next } $12 + 0 <= 0 || $13 + 0 <= 0 { exit 1 }' "$work/out" |
 "$TALLY" bench train --comm sim:ranks=2 --data digits --compare allreduce,vote,allreduce:exchange=gather,codec=bf16 \
     --rounds 2 --steps 3 >"$work/out" 2>"$work/err" || fail "bench train: $(cat "$work/err")"
 awk 'length > 100 { exit 1 }' "$work/out" || fail "more than 100 columns: $(cat "$work/out")"
-sed -n 's/^[a-z]*  *\([0-9]\{3,\}\) .*/\1/p' "$work/out" >"$work/speeds"
+sed -n '/^ranked by/,/^$/s/^[a-z]*  *\([0-9]\{3,\}\) .*/\1/p' "$work/out" >"$work/speeds"
 [ "$(wc -l <"$work/speeds")" -eq 3 ] && sort -nrc "$work/speeds" || fail "not the fastest first: $(cat "$work/out")"
 # What strategies have in common stands in the head.
 "$TALLY" bench train --comm sim:ranks=2 --data digits --compare vote:batch=8,vote:batch=16,vote:batch=8 --rounds 1 --steps 2 \

@@ -13,7 +13,7 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { SCREEN = 100, MAX_COLUMNS = 64 };
+enum { MAX_COLUMNS = 64, MAX_CAPTION = 512 };
 
 typedef enum statistic { MEDIAN, MIN, MAX, SUM, MEAN, MIDDLE } statistic;
 
@@ -36,8 +36,8 @@ static const struct figure {
     {{"accuracy", "accuracy", 8, 4}, ACCURACY, MEDIAN, "best"},
     {{"loss", "loss", 8, 4}, LOSS, MEDIAN, "best"},
     {{"step_ms", "step ms", 8, 3}},
-    {{"step_least_ms", .digits = 3}, ALWAYS, MIN, "step_ms"},
-    {{"step_most_ms", .digits = 3}, ALWAYS, MAX, "step_ms"},
+    {{"step_least_ms", "min", 8, 3}, ALWAYS, MIN, "step_ms"},
+    {{"step_most_ms", "max", 8, 3}, ALWAYS, MAX, "step_ms"},
     {{"compute_ms", "compute", 7, 3}, ALWAYS, MIDDLE},
     {{"encode_ms", "encode", 7, 3}, ALWAYS, MIDDLE},
     {{"wait_ms", "wait", 7, 3}, ALWAYS, MIDDLE},
@@ -49,16 +49,16 @@ static const struct figure {
     {{"ratio", .digits = 2}},
     {{"ratio_least", .digits = 2}, ALWAYS, MIN, "ratio"},
     {{"ratio_most", .digits = 2}, ALWAYS, MAX, "ratio"},
-    {{"bytes_gradients"}},
-    {{"bytes_statistics"}},
-    {{"bytes_control"}},
-    {{"bytes_evaluation"}},
-    {{"bytes_checkpoints"}},
-    {{"target_bytes_gradients"}, TARGET},
-    {{"target_bytes_statistics"}, TARGET},
-    {{"target_bytes_control"}, TARGET},
-    {{"target_bytes_evaluation"}, TARGET},
-    {{"target_bytes_checkpoints"}, TARGET},
+    {{"bytes_gradients", "gradients", 11, 0}},
+    {{"bytes_statistics", "statistics", 11, 0}},
+    {{"bytes_control", "control", 11, 0}},
+    {{"bytes_evaluation", "evaluation", 11, 0}},
+    {{"bytes_checkpoints", "checkpoints", 11, 0}},
+    {{"target_bytes_gradients", "gradients", 11, 0}, TARGET},
+    {{"target_bytes_statistics", "statistics", 11, 0}, TARGET},
+    {{"target_bytes_control", "control", 11, 0}, TARGET},
+    {{"target_bytes_evaluation", "evaluation", 11, 0}, TARGET},
+    {{"target_bytes_checkpoints", "checkpoints", 11, 0}, TARGET},
     {{"speedup", "speedup", 7, 2}},
     {{"busiest_share", "busiest", 7, 2}},
     {{"hosts", "hosts", 5, 0}, OUTPUT},
@@ -175,40 +175,21 @@ tally_status bench_rank(const bench_runner *r, json_t *result)
 
 /* ---- tables ---- */
 
-/* That of the longest name, if the other columns leave so much. */
-static int width_of_names(const json_t *rows, int others)
-{
-    double width = 10;
-
-    for (size_t i = 0; i < json_array_size(rows); i++)
-        width =
-            fmax(width, (double)strlen(html_text(json_array_get(rows, i), "strategy")));
-    return (int)fmin(width, fmax(SCREEN - others, 10));
-}
-
 /* keys: separated by spaces. */
-static void print_text(const bench_runner *r, const json_t *rows, const char *keys)
+static void write_table(html_page *p, const json_t *rows, const char *caption,
+                        const char *keys)
 {
-    cli_column columns[MAX_COLUMNS] =
-        {
-            {"strategy", "strategy"}
-    },
-               *next = columns + 1;
-    int width = 0;
+    cli_column columns[HTML_MAX_FIELDS + 1] = {0}, *next = columns;
 
     for (size_t n; (n = strcspn(keys, " ")); keys += n + (keys[n] == ' '))
-        for (const struct figure *f = figures; f < figures_end; f++) {
-            if (!applies(f, r) || strncmp(f->column.key, keys, n) != 0 ||
-                f->column.key[n])
-                continue;
-            *next++ = f->column;
-            width += f->column.width + 2;
-        }
-    columns->width = -width_of_names(rows, width);
-    bench_print_rows(rows, CLI_TEXT, columns);
+        for (const struct figure *f = figures; f < figures_end; f++)
+            if (applies(f, p->context) && strncmp(f->column.key, keys, n) == 0 &&
+                !f->column.key[n])
+                *next++ = f->column;
+    html_table(p, rows, caption, columns);
 }
 
-static void print_csv(const bench_runner *r, const json_t *rows)
+void bench_ranking_print_csv(const bench_runner *r, const json_t *rows)
 {
     cli_column columns[MAX_COLUMNS] = {{"strategy"}}, *next = columns + 1;
 
@@ -218,68 +199,73 @@ static void print_csv(const bench_runner *r, const json_t *rows)
     bench_print_rows(rows, CLI_CSV, columns);
 }
 
-static void print_purposes(const json_t *rows, bool to_target)
-{
-    const int width = width_of_names(rows, 2 + 12 * BENCH_PURPOSES);
-    char text[CLI_SCALED_MAX];
-
-    printf("\nbytes per rank %s, by purpose\n  %*s",
-           to_target ? "to the target" : "and step", width, "");
-    for (int p = 0; p < BENCH_PURPOSES; p++)
-        printf(" %11s", comm_purpose_name((comm_purpose)p));
-    for (size_t i = 0; i < json_array_size(rows); i++) {
-        const json_t *row = json_array_get(rows, i);
-
-        if (printf("\n  %-*s", width, html_text(row, "strategy")) > width + 3)
-            printf("\n  %*s", width, "");
-        for (int p = 0; p < BENCH_PURPOSES; p++) {
-            const double bytes = html_number(row, bench_purpose_key(p, to_target));
-
-            printf(" %11s", isfinite(bytes) ? cli_scaled(bytes, "B", text) : "-");
-        }
-    }
-    putchar('\n');
-}
-
 /* Rows without a time to the target have no speedup and no bytes either. */
-static void print_details(const bench_runner *r, const json_t *rows)
+static void write_details(html_page *p)
 {
+    const bench_runner *r = p->context;
+    const json_t *rows = p->rows;
     const bench_row *last = &r->rows[r->count - 1];
     const bool has_target = r->fairness->target,
                has_baseline = last->is_baseline && !last->failure;
     json_auto_t *timed = json_array();
+    char caption[MAX_CAPTION];
 
     for (size_t i = 0; i + has_baseline < json_array_size(rows); i++)
         if (!has_target || isfinite(html_number(json_array_get(rows, i), "target_s")))
             json_array_append(timed, json_array_get(rows, i));
     if (json_array_size(timed) == 0) return;
-    printf("\n%s relative to %s, and the busiest worker's share of the samples\n",
-           has_target ? "speed to the target" : "throughput",
-           has_baseline ? last->name : "one host (not measured)");
-    print_text(r, timed, "speedup busiest_share");
-    print_purposes(timed, has_target);
+    snprintf(caption, sizeof caption,
+             "%s relative to %s, and the busiest worker's share of the samples",
+             has_target ? "speed to the target" : "throughput",
+             has_baseline ? last->name : "one host (not measured)");
+    write_table(p, timed, caption, "speedup busiest_share");
+    if (has_target)
+        write_table(
+            p, timed, "bytes per rank to the target, by purpose",
+            "target_bytes_gradients target_bytes_statistics target_bytes_control target_bytes_evaluation target_bytes_checkpoints");
+    else
+        write_table(
+            p, timed, "bytes per rank and step, by purpose",
+            "bytes_gradients bytes_statistics bytes_control bytes_evaluation bytes_checkpoints");
 }
 
-void bench_ranking_print(const bench_runner *r, const json_t *rows, cli_style style)
+void bench_ranking_write(html_page *p)
 {
-    if (style == CLI_CSV) print_csv(r, rows);
-    if (style != CLI_TEXT) return;
-    if (r->fairness->target)
-        print_text(
-            r, rows,
+    const bench_runner *r = p->context;
+    const bench_target *t = r->fairness->target;
+    char caption[MAX_CAPTION];
+
+    if (t) {
+        snprintf(
+            caption, sizeof caption,
+            "ranked by time to %s %s %g; sent: bytes per rank until then",
+            strcmp(html_text(p->result, "target_rows"), "test") == 0 ? "test"
+                                                                     : "validation",
+            t->loss > 0 ? "loss" : "accuracy", t->loss > 0 ? t->loss : t->accuracy);
+        write_table(
+            p, p->rows, caption,
             "hosts reached target_s target_least_s target_most_s target_steps target_bytes accuracy loss");
-    else if (!r->call->output)
-        print_text(
-            r, rows,
-            "samples_per_s step_ms compute_ms encode_ms wait_ms wire_ms decode_ms apply_ms bytes_sent");
-    if (!r->call->output) {
-        print_details(r, rows);
+    }
+    if (r->call->output) {
+        snprintf(caption, sizeof caption,
+                 "final %s quality, training time and bytes, as means over the seeds",
+                 html_text(json_array_get(p->rows, 0), "quality_split"));
+        write_table(
+            p, p->rows, caption,
+            "hosts accuracy_mean accuracy_min accuracy_max loss_mean train_s train_bytes step_bytes");
         return;
     }
-    printf("%sfinal %s quality, training time and bytes, as means over the seeds\n",
-           r->fairness->target ? "\n" : "",
-           html_text(json_array_get(rows, 0), "quality_split"));
-    print_text(
-        r, rows,
-        "hosts accuracy_mean accuracy_min accuracy_max loss_mean train_s train_bytes step_bytes");
+    if (p->is_html)
+        write_table(
+            p, p->rows,
+            t ? "phases of a step in ms"
+              : "ranked by throughput; phases of a step in ms",
+            "samples_per_s step_ms step_least_ms step_most_ms compute_ms encode_ms wait_ms wire_ms decode_ms apply_ms bytes_sent");
+    else if (!t)
+        write_table(
+            p, p->rows,
+            "ranked by throughput; phases of a step in ms; --csv adds min and max",
+            "samples_per_s step_ms compute_ms encode_ms wait_ms wire_ms decode_ms apply_ms bytes_sent");
+    write_details(p);
+    bench_write_records(p);
 }

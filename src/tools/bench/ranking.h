@@ -3,6 +3,7 @@
 #ifndef TALLY_CLI_BENCH_RANKING_H
 #define TALLY_CLI_BENCH_RANKING_H
 
+#include "tools/bench/html/html.h"
 #include "tools/bench/runner/results.h"
 
 enum { BENCH_STRATEGIES_MOST = 32 };
@@ -11,7 +12,10 @@ enum { BENCH_STRATEGIES_MOST = 32 };
  * "rows", and the baseline as "one_host".  Returns TALLY_MEMORY. */
 tally_status bench_rank(const bench_runner *r, json_t *result);
 
-/* rows: those of the result, and in text then the baseline. */
-void bench_ranking_print(const bench_runner *r, const json_t *rows, cli_style style);
+void bench_ranking_print_csv(const bench_runner *r, const json_t *rows);
+
+/* The page's rows are those of its result and then the baseline; its context is the runner. */
+void bench_ranking_write(html_page *p);
+tally_status bench_ranking_draw(html_page *p); /* page.c */
 
 #endif

@@ -24,7 +24,6 @@
 #include "comm/transport/sim/sim.h"
 #include "run/auto/hosts.h"
 #include "tools/bench/fairness/tables.h"
-#include "tools/bench/page.h"
 #include "tools/bench/ranking.h"
 #include "tools/bench/runner/folders.h"
 #include "tools/bench/runner/subset.h"
@@ -177,32 +176,34 @@ static json_t *head_as_json(const bench_runner *r, const job *j)
         "failed", bench_runner_failures(r), "transport", tally_transport_of(c).name);
 }
 
-static void write_head(tally_comm *c, const job *j, const json_t *result)
+static void write_tables(html_page *p)
 {
-    const double weights = html_number(result, "weights"),
-                 batch = html_number(result, "batch");
-    const uint64_t rounds = j->fairness.rounds;
+    const bench_runner *r = p->context;
+    const tally_comm *c = r->comm;
+    const double weights = html_number(p->result, "weights"),
+                 batch = html_number(p->result, "batch");
+    const uint64_t rounds = r->fairness->rounds;
+    TALLY_SCOPED_STRBUF size = {0};
 
-    printf("%d rank%s on %d node%s, comm %s%s\n", c->size,
-           tally_text_plural((uint64_t)c->size), c->nodes,
-           tally_text_plural((uint64_t)c->nodes), c->ops->about.name,
-           c->ops->spend ? " (virtual clock)" : "");
-    if (sim_counts_flops(c)) puts(HTML_FLOPS_CLOCK_NOTE);
-    bench_print_transport(c);
-    if (weights > 0) printf("%.0f parameters, ", weights);
-    if (batch > 0) printf("batch size %.0f per rank, ", batch);
-    printf("%s%llu round%s\n",
-           j->call.output && !j->fairness.target ? "" : "median of ",
-           (unsigned long long)rounds, rounds > 1 ? "s, each with its own seed" : "");
-    if (j->fairness.target)
-        printf("ranked by time to %s %s %g; sent: bytes per rank until then\n",
-               strcmp(html_text(result, "target_rows"), "test") == 0 ? "test"
-                                                                     : "validation",
-               j->target.loss > 0 ? "loss" : "accuracy",
-               j->target.loss > 0 ? j->target.loss : j->target.accuracy);
-    else if (!j->call.output)
-        puts("ranked by throughput; phases of a step in ms; --csv adds min and max");
-    putchar('\n');
+    html_say(p, "%d rank%s on %d host%s, comm %s%s", c->size,
+             tally_text_plural((uint64_t)c->size), c->nodes,
+             tally_text_plural((uint64_t)c->nodes), c->ops->about.name,
+             c->ops->spend ? " (virtual clock)" : "");
+    if (sim_counts_flops(c)) html_say(p, HTML_FLOPS_CLOCK_NOTE);
+    if (!p->is_html) bench_print_transport(c);
+    if (weights > 0) report_add(&size, "%.0f parameters, ", weights);
+    if (batch > 0) report_add(&size, "batch size %.0f per rank, ", batch);
+    html_say(p, "%s%s%llu round%s", tally_strbuf_text(&size).at,
+             r->folders && !r->fairness->target ? "" : "median of ",
+             (unsigned long long)rounds, rounds > 1 ? "s, each with its own seed" : "");
+    if (p->is_html)
+        html_say(
+            p,
+            "%s A step of ADMM covers the whole training set. For ADMM and the parameter server, waiting includes the transfer.",
+            r->fairness->target
+                ? "Each curve is that of the first run. A strategy has a time only if most of its runs reached the target."
+                : "Throughput ignores convergence; --target ranks by the time to an accuracy.");
+    bench_ranking_write(p);
 }
 
 static json_t *curves_of(const bench_runner *r)
@@ -258,30 +259,37 @@ static tally_status report(const bench_runner *r, const job *j)
     json_t *ranked = json_object_get(result, "rows"),
            *baseline = json_object_get(result, "one_host");
     json_auto_t *rows = json_copy(ranked);
+    html_page page = {
+        "Tally benchmark: the cost of each strategy",
+        result,
+        rows,
+        {"strategy", "strategy"},
+        &j->call,
+        write_tables,
+        bench_ranking_draw,
+        r
+    };
 
     if (json_is_object(baseline)) json_array_append(rows, baseline);
     if (j->fairness.target) json_object_set_new(result, "curves", curves_of(r));
     if (style == CLI_JSON) TALLY_TRY(cli_json_print(json_incref(result)));
-    if (style == CLI_TEXT) write_head(r->comm, j, result);
-    bench_ranking_print(r, style == CLI_TEXT ? rows : ranked, style);
+    if (style == CLI_TEXT) write_tables(&page);
+    if (style == CLI_CSV) bench_ranking_print_csv(r, ranked);
     add_plot_keys(r, result);
     fflush(stdout); /* it may share a pipe with standard error */
-    if (judges_quality(j) && j->hosts.count <= 1)
-        bench_warn_of_recipes(ranked, j->fairness.same_recipe);
-    if (style == CLI_TEXT && !r->folders) bench_print_records(rows, "strategy");
+    if (judges_quality(j)) bench_warn_of_recipes(ranked, j->fairness.same_recipe);
     write_hints(r->comm, j);
-    return r->folders ? bench_folders_report(r, j->html)
-                      : bench_page_write(j->html, result, rows, &j->call);
+    return r->folders ? bench_folders_report(r, j->html) : html_write(&page, j->html);
 }
 
 static tally_status run(bench_runner *r, const job *j)
 {
     tally_comm *c = r->comm;
 
-    if (j->html.page || j->html.plots)
-        TALLY_TRY(tally_agree(c, c->rank == 0 ? html_check(j->html) : TALLY_OK));
     TALLY_TRY(add_rows(r, j));
     if (r->folders) TALLY_TRY(bench_folders_open(r, &j->plain.given));
+    if (j->html.page || j->html.plots)
+        TALLY_TRY(tally_agree(c, c->rank == 0 ? html_check(j->html) : TALLY_OK));
     if (j->fairness.same_recipe)
         TALLY_TRY(
             bench_recipe_derive(&r->recipe, c, bench_subset_hosts(c), j->call.failure));

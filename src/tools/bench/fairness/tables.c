@@ -30,61 +30,37 @@ const cli_column bench_record_columns[BENCH_RECORD_COLUMNS + 1] = {
     {NULL},
 };
 
-static const html_field qualities[2][4] = {
-    {{"final_accuracy", "Accuracy"},
-     {"final_accuracy_std", "Standard deviation"},
-     {"accuracy_by_seed", "By seed"},
-     {NULL, NULL}},
-    {{"final_loss", "Loss"},
-     {"final_loss_std", "Standard deviation"},
-     {"loss_by_seed", "By seed"},
-     {NULL, NULL}},
+static const struct quality {
+    const char *name, *unit; /* the unit is also a column of the plot's CSV */
+    double scale;
+    cli_column columns[4];
+} qualities[] = {
+    {"accuracy",
+     "percent", 100,
+     {{"final_accuracy", "mean", 8, 4},
+      {"final_accuracy_std", "std", 8, 4},
+      {"accuracy_by_seed", "by seed"}}},
+    {"loss",
+     "loss",    1,
+     {{"final_loss", "mean", 8, 4},
+      {"final_loss_std", "std", 8, 4},
+      {"loss_by_seed", "by seed"}}    },
 };
 
-void bench_write_cells(cli_table *t, const json_t *row, const cli_column *columns)
+/* A row with a number there, or NULL unless most have one.  With a target, only the runs that miss it
+ * come to their end and have a final quality. */
+static const json_t *find_typical(const json_t *rows, const char *key)
 {
-    char buffer[HTML_MAX_TEXT];
-
-    for (const cli_column *c = columns; c->key; c++) {
-        const char *text = html_cell_text(row, c->key, buffer);
-
-        if (text)
-            cli_table_text(t, text);
-        else
-            cli_table_number(t, html_number(row, c->key));
-    }
-}
-
-void bench_print_rows(const json_t *rows, cli_style style, const cli_column *columns)
-{
-    cli_table table;
-
-    cli_table_open(&table, style, columns);
-    for (size_t i = 0; i < json_array_size(rows); i++)
-        bench_write_cells(&table, json_array_get(rows, i), columns);
-    cli_table_close(&table);
-}
-
-/* The first row that has a number there, or NULL. */
-static const json_t *find_number(const json_t *rows, const char *key)
-{
-    for (size_t i = 0; i < json_array_size(rows); i++)
-        if (isfinite(html_number(json_array_get(rows, i), key)))
-            return json_array_get(rows, i);
-    return NULL;
-}
-
-/* With a target, only the runs that miss it come to their end and have a final quality. */
-static bool is_mostly_known(const json_t *rows, const char *key)
-{
+    const json_t *row = NULL;
     size_t known = 0;
 
-    for (size_t i = 0; i < json_array_size(rows); i++)
-        known += isfinite(html_number(json_array_get(rows, i), key)) != 0;
-    return 2 * known > json_array_size(rows);
+    for (size_t i = json_array_size(rows); i-- > 0;) {
+        if (!isfinite(html_number(json_array_get(rows, i), key))) continue;
+        row = json_array_get(rows, i);
+        known++;
+    }
+    return 2 * known > json_array_size(rows) ? row : NULL;
 }
-
-/* ---- text ---- */
 
 /* Indented lines, which break at a separator that begins with a space. */
 static void print_wrapped(const char *text, const char *separator)
@@ -101,19 +77,19 @@ static void print_wrapped(const char *text, const char *separator)
     }
 }
 
-static void print_row(cli_table *t, const json_t *row)
+static void write_recipes(html_page *p)
 {
-    char name[MAX_TEXT];
-
-    snprintf(name, sizeof name, "  %s", html_text(row, t->columns->key));
-    cli_table_text(t, name);
-    bench_write_cells(t, row, t->columns + 1);
-}
-
-static void print_recipes(const json_t *rows, const char *label)
-{
+    static const cli_column methods[] = {
+        {"method",       "method"},
+        {"recipe_flags",              "other flags"},
+        {"trials","trials"},
+        {"ranges",       "ranges"},
+        {"tuned",              "best values"},
+        {"at_edge","at the edge"},
+        {NULL       },
+    };
     const cli_column columns[] = {
-        {label,           "recipes",      -NAME_WIDTH, 0 },
+        {p->label.key,    "recipes",      -NAME_WIDTH, 0 },
         {"optimizer",     "optimizer",    9,           0 },
         {"lr",            "lr",           8,           -1},
         {"schedule",      "schedule",     8,           0 },
@@ -123,14 +99,20 @@ static void print_recipes(const json_t *rows, const char *label)
         {"replies",       "replies",      10,          0 },
         {NULL,            NULL,           0,           0 },
     };
+    const json_t *rows = p->rows;
     cli_table table;
 
+    if (p->is_html) {
+        html_table(p, rows, "recipes", columns + 1);
+        html_table(p, rows, "methods", methods);
+        return;
+    }
     putchar('\n');
     cli_table_open(&table, CLI_TEXT, columns);
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
 
-        print_row(&table, row);
+        bench_write_cells(&table, row, columns);
         print_wrapped(html_text(row, "method"), " ");
         print_wrapped(html_text(row, "recipe_flags"), " --");
         if (*html_text(row, "tuned"))
@@ -142,43 +124,31 @@ static void print_recipes(const json_t *rows, const char *label)
     }
 }
 
-static void print_quality(const json_t *rows, const char *label,
-                          const html_field *fields, const char *metric)
+void bench_write_records(html_page *p)
 {
-    const json_t *first = find_number(rows, fields->key);
     char title[MAX_TEXT];
-    const cli_column columns[] = {
-        {label,         title,     -NAME_WIDTH - 3, 0},
-        {fields[0].key, "mean",    8,               4},
-        {fields[1].key, "std",     8,               4},
-        {fields[2].key, "by seed", 0,               0},
-        {NULL,          NULL,      0,               0},
-    };
-    cli_table table;
 
-    if (!is_mostly_known(rows, fields->key)) return;
-    snprintf(title, sizeof title, "final %s %s", html_text(first, "quality_split"),
-             metric);
-    putchar('\n');
-    cli_table_open(&table, CLI_TEXT, columns);
-    for (size_t i = 0; i < json_array_size(rows); i++)
-        print_row(&table, json_array_get(rows, i));
-}
+    write_recipes(p);
+    for (const struct quality *q = qualities; q < qualities + 2; q++) {
+        const json_t *row = find_typical(p->rows, q->columns->key);
 
-void bench_print_records(const json_t *rows, const char *label)
-{
-    print_recipes(rows, label);
-    print_quality(rows, label, qualities[0], "accuracy");
-    print_quality(rows, label, qualities[1], "loss");
+        snprintf(title, sizeof title, "final %s %s", html_text(row, "quality_split"),
+                 q->name);
+        if (row) html_table(p, p->rows, title, q->columns);
+    }
 }
 
 report_values bench_values_of_rows(const json_t *rows, const char *key)
 {
     report_values values = {0};
+    double hosts = 0;
 
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        hosts = fmax(hosts, html_number(json_array_get(rows, i), "hosts"));
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
 
+        if (html_number(row, "hosts") < hosts) continue;
         report_values_add(&values, html_text(row, "strategy"), html_text(row, key));
     }
     return values;
@@ -210,67 +180,25 @@ void bench_warn_of_recipes(const json_t *rows, bool same_recipe)
     if (batch) print_difference("global batch", &batches);
 }
 
-/* ---- HTML ---- */
-
-/* unit: also the column of the CSV. */
-static tally_status draw_quality(html_page *p, const html_field *fields,
-                                 const char *metric, const char *unit, double scale)
-{
-    const json_t *first = find_number(p->rows, fields->key);
-    const size_t seeds = json_array_size(json_object_get(first, "seeds"));
-    const html_field mean[] = {
-        fields[0], {NULL, NULL}
-    };
-    html_chart chart = {fields->key, .unit = unit, .scale = scale, .parts = mean};
-
-    if (!is_mostly_known(p->rows, fields->key)) return TALLY_OK;
-    chart.title = report_format(&p->report, "Final %s %s",
-                                html_text(first, "quality_split"), metric);
-    chart.note =
-        seeds > 1 ? report_format(&p->report, "The mean and range of %zu seeds.", seeds)
-                  : "One seed.";
-    if (seeds > 1) chart.values = fields[2].key;
-    return html_bars(p, &chart);
-}
-
 tally_status bench_draw_qualities(html_page *p)
 {
-    TALLY_TRY(draw_quality(p, qualities[0], "accuracy", "percent", 100));
-    return draw_quality(p, qualities[1], "loss", "loss", 1);
-}
+    for (const struct quality *q = qualities; q < qualities + 2; q++) {
+        const json_t *row = find_typical(p->rows, q->columns->key);
+        const size_t seeds = json_array_size(json_object_get(row, "seeds"));
+        const cli_column mean[2] = {
+            {q->columns->key, q->name}
+        };
+        html_chart chart = {mean->key, .unit = q->unit, .scale = q->scale,
+                            .parts = mean};
 
-tally_status bench_html_records(html_page *p)
-{
-    static const html_field recipe[] = {
-        {"optimizer",     "Optimizer"    },
-        {"lr",            "Learning rate"},
-        {"schedule",      "Schedule"     },
-        {"warmup",        "Warm-up"      },
-        {"global_batch",  "Global batch" },
-        {"planned_steps", "Steps"        },
-        {"replies",       "Replies"      },
-        {"recipe_flags",  "Other flags"  },
-        {NULL,            NULL           },
-    };
-    static const html_field method[] = {
-        {"method", "Method"},
-        {NULL,     NULL    },
-    };
-    static const html_field tuning[] = {
-        {"trials",  "Trials"     },
-        {"ranges",  "Ranges"     },
-        {"tuned",   "Best values"},
-        {"at_edge", "At the edge"},
-        {NULL,      NULL         },
-    };
-
-    html_table(p, "The method of each row", false, method);
-    html_table(p, "The recipe of each row", false, recipe);
-    if (find_number(p->rows, "trials"))
-        html_table(p, "Tuning on validation data", false, tuning);
-    if (is_mostly_known(p->rows, "final_accuracy"))
-        html_table(p, "Final accuracy", false, qualities[0]);
-    if (is_mostly_known(p->rows, "final_loss"))
-        html_table(p, "Final loss", false, qualities[1]);
+        chart.title = report_format(&p->report, "Final %s %s",
+                                    html_text(row, "quality_split"), q->name);
+        chart.note =
+            seeds > 1
+                ? report_format(&p->report, "The mean and range of %zu seeds.", seeds)
+                : "One seed.";
+        if (seeds > 1) chart.values = q->columns[2].key;
+        if (row) TALLY_TRY(html_bars(p, &chart));
+    }
     return TALLY_OK;
 }

@@ -11,15 +11,10 @@ enum { BENCH_RECORD_COLUMNS = 16 };
 /* The columns that a row's record adds to CSV, and then a NULL key. */
 extern const cli_column bench_record_columns[BENCH_RECORD_COLUMNS + 1];
 
-/* Writes the values of a row under these columns' keys. */
-void bench_write_cells(cli_table *t, const json_t *row, const cli_column *columns);
+/* The tables of the recipes and, if most rows have it, of the final quality. */
+void bench_write_records(html_page *p);
 
-void bench_print_rows(const json_t *rows, cli_style style, const cli_column *columns);
-
-/* label: the key of a row's name. */
-void bench_print_records(const json_t *rows, const char *label);
-
-/* The strategies, each with its text under this key. */
+/* The strategies on the most hosts, each with its text under this key. */
 report_values bench_values_of_rows(const json_t *rows, const char *key);
 
 /* Warns if the strategies differ in their optimizer or batch size, and lists those of each. */
@@ -27,8 +22,5 @@ void bench_warn_of_recipes(const json_t *rows, bool same_recipe);
 
 /* Adds bars of the final accuracy and loss to the open row of plots, if most rows have them. */
 tally_status bench_draw_qualities(html_page *p);
-
-/* A section of the page. */
-tally_status bench_html_records(html_page *p);
 
 #endif

@@ -1,10 +1,11 @@
-/* html.c — the parts of a benchmark's HTML page, which is made from its JSON. */
+/* html.c — a benchmark's tables and plots, which are made from its JSON. */
 
 #include "tools/bench/html/html.h"
 
 #include "tally/tally.h"
 
 #include "base/file.h"
+#include "base/scalar.h"
 #include "base/text.h"
 #include "data/io/file_name.h"
 #include "data/json.h"
@@ -13,9 +14,13 @@
 #include <errno.h>
 #include <libgen.h>
 #include <math.h>
+#include <stdarg.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+enum { MAX_TEXT = 1024, SCREEN = 100, MIN_LABEL_WIDTH = 10 };
 
 double html_number(const json_t *object, const char *key)
 {
@@ -27,8 +32,9 @@ const char *html_text(const json_t *object, const char *key)
     return tally_json_text_at(object, key);
 }
 
-const char *html_cell_text(const json_t *object, const char *key,
-                           char buffer[HTML_MAX_TEXT])
+/* A string, a boolean or a list as text; NULL for any other value. */
+static const char *cell_text(const json_t *object, const char *key,
+                             char buffer[MAX_TEXT])
 {
     const json_t *cell = json_object_get(object, key);
     size_t used = 0;
@@ -38,10 +44,10 @@ const char *html_cell_text(const json_t *object, const char *key,
         const json_t *item = json_array_get(cell, i);
 
         if (json_is_number(item))
-            tally_text_append(buffer, HTML_MAX_TEXT, &used, " %#.4g",
+            tally_text_append(buffer, MAX_TEXT, &used, " %#.4g",
                               json_number_value(item));
         else
-            tally_text_append(buffer, HTML_MAX_TEXT, &used, " %s",
+            tally_text_append(buffer, MAX_TEXT, &used, " %s",
                               json_is_string(item) ? json_string_value(item) : "-");
     }
     return used ? buffer + 1 : json_string_value(cell);
@@ -58,58 +64,105 @@ size_t html_color(const html_page *p, const json_t *row)
                  : report_color_of_strategy(html_text(row, p->label.key));
 }
 
-static bool has_cell(const json_t *row, const char *key)
+void bench_write_cells(cli_table *t, const json_t *row, const cli_column *columns)
 {
-    char buffer[HTML_MAX_TEXT];
-    const char *text = html_cell_text(row, key, buffer);
+    char buffer[MAX_TEXT];
 
-    return text ? text[strspn(text, " -")] != '\0' : isfinite(html_number(row, key));
+    for (const cli_column *c = columns; c->key; c++) {
+        const char *text = cell_text(row, c->key, buffer);
+
+        if (text)
+            cli_table_text(t, text);
+        else
+            cli_table_number(t, html_number(row, c->key));
+    }
 }
 
-static bool has_row(const json_t *row, const html_field *fields)
+void bench_print_rows(const json_t *rows, cli_style style, const cli_column *columns)
 {
-    while (fields->key && !has_cell(row, fields->key))
-        fields++;
-    return fields->key != NULL;
+    cli_table table;
+
+    cli_table_open(&table, style, columns);
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        bench_write_cells(&table, json_array_get(rows, i), columns);
+    cli_table_close(&table);
+}
+
+void html_say(html_page *p, const char *format, ...)
+{
+    va_list arguments;
+
+    va_start(arguments, format);
+    json_auto_t *line = json_vsprintf(format, arguments);
+
+    va_end(arguments);
+    if (line && p->is_html) sheet_say(&p->report.sheet, "%s", json_string_value(line));
+    if (line && !p->is_html) puts(json_string_value(line));
+}
+
+/* The label's column has the width of the longest, if the others leave so much. */
+static void print_table(cli_column label, const json_t *rows, const cli_column *others)
+{
+    cli_column columns[1 + HTML_MAX_FIELDS + 1] = {label};
+    int room = SCREEN;
+    size_t width = 0;
+
+    for (size_t k = 0; others[k].key; k++) {
+        columns[1 + k] = others[k];
+        room -= others[k].width + 2;
+    }
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        width = tally_max(width, strlen(html_text(json_array_get(rows, i), label.key)));
+    columns->width = -(int)fmax(fmin((double)width, room), MIN_LABEL_WIDTH);
+    bench_print_rows(rows, CLI_TEXT, columns);
 }
 
 static bool has_column(const json_t *rows, const char *key)
 {
-    for (size_t i = 0; i < json_array_size(rows); i++)
-        if (has_cell(json_array_get(rows, i), key)) return true;
+    char buffer[MAX_TEXT];
+
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        const char *text = cell_text(row, key, buffer);
+
+        if (text ? text[strspn(text, " -")] != '\0' : isfinite(html_number(row, key)))
+            return true;
+    }
     return false;
 }
 
-void html_table(html_page *p, const char *caption, bool folded, const html_field *all)
+void html_table(html_page *p, const json_t *rows, const char *caption,
+                const cli_column *columns)
 {
     report_sheet *s = &p->report.sheet;
-    const char *heads[1 + HTML_MAX_FIELDS] = {p->label.title};
-    html_field fields[HTML_MAX_FIELDS + 1] = {0};
-    size_t count = 0;
+    const char *heads[1 + HTML_MAX_FIELDS] = {p->label.title},
+                          *keys[1 + HTML_MAX_FIELDS] = {p->label.key};
+    size_t count = 1;
+    char buffer[MAX_TEXT];
 
-    for (const html_field *f = all; f->key; f++) {
-        if (!has_column(p->rows, f->key)) continue;
-        fields[count++] = *f;
-        heads[count] = report_format(&p->report, "#%s", f->title);
+    if (!p->is_html) {
+        printf("\n%s\n", caption);
+        print_table(p->label, rows, columns);
+        return;
     }
-    if (count == 0) return;
-    sheet_table_begin(s, folded, caption, 1 + count, heads);
-    for (size_t i = 0; i < json_array_size(p->rows); i++) {
-        const json_t *row = json_array_get(p->rows, i);
+    for (const cli_column *c = columns; c->key; c++) {
+        if (!has_column(rows, c->key)) continue;
+        keys[count] = c->key;
+        heads[count++] = report_format(
+            &p->report, "%s%s",
+            cell_text(json_array_get(rows, 0), c->key, buffer) ? "" : "#", c->title);
+    }
+    if (count == 1) return;
+    sheet_table_begin(s, false, caption, count, heads);
+    for (size_t i = 0; i < json_array_size(rows) * count; i++) {
+        const json_t *row = json_array_get(rows, i / count);
+        const double x = html_number(row, keys[i % count]);
+        const char *text = cell_text(row, keys[i % count], buffer);
 
-        if (!has_row(row, fields)) continue;
-        sheet_words(s, html_text(row, p->label.key));
-        for (const html_field *f = fields; f->key; f++) {
-            const double x = html_number(row, f->key);
-            char buffer[HTML_MAX_TEXT];
-            const char *text = html_cell_text(row, f->key, buffer);
-
-            if (text)
-                sheet_words(s, text);
-            else
-                sheet_number_if(s, isfinite(x),
-                                fabs(x) < 1e-9 ? 0 : x); /* clocks round */
-        }
+        if (text)
+            sheet_words(s, text);
+        else
+            sheet_number_if(s, isfinite(x), fabs(x) < 1e-9 ? 0 : x); /* clocks round */
     }
     sheet_table_end(s);
 }
@@ -189,29 +242,9 @@ tally_status html_bars(html_page *p, const html_chart *c)
     return report_draw_bars(&p->report, &bars);
 }
 
-/* ---- sections ---- */
+/* ---- the page ---- */
 
-tally_status html_failures(html_page *p)
-{
-    const char *const heads[] = {p->label.title, "Outcome", "Reason"};
-    const json_t *failed = json_object_get(p->result, "failed");
-    report_sheet *s = &p->report.sheet;
-
-    if (json_array_size(failed) == 0) {
-        sheet_say(s, "No run was refused or diverged.");
-        return TALLY_OK;
-    }
-    sheet_table_begin(s, false, "Runs without a result", 3, heads);
-    for (size_t i = 0; i < json_array_size(failed); i++) {
-        sheet_words(s, html_text(json_array_get(failed, i), p->label.key));
-        sheet_words(s, html_text(json_array_get(failed, i), "outcome"));
-        sheet_words(s, html_text(json_array_get(failed, i), "reason"));
-    }
-    sheet_table_end(s);
-    return TALLY_OK;
-}
-
-tally_status html_command(html_page *p)
+static tally_status write_command(html_page *p)
 {
     report_sheet *s = &p->report.sheet;
 
@@ -230,17 +263,26 @@ tally_status html_command(html_page *p)
     return TALLY_OK;
 }
 
-static tally_status write_page(html_page *p, const html_section *sections,
-                               html_output output)
+static tally_status write_page(html_page *p, html_output output)
 {
+    static const cli_column failure[] = {
+        {"outcome", "outcome"},
+        {"reason",         "reason"},
+        {NULL}
+    };
     report_sheet *s = &p->report.sheet;
 
+    p->is_html = true;
     p->report.files.path = output.plots;
     sheet_begin(s, p->title);
-    for (size_t i = 0; sections[i].id; i++) {
-        sheet_section(s, sections[i].id, sections[i].title, false);
-        TALLY_TRY(sections[i].write(p));
-    }
+    sheet_section(s, "plots", "Plots", false);
+    TALLY_TRY(p->draw(p));
+    sheet_section(s, "tables", "Tables", false);
+    p->write_tables(p);
+    html_table(p, json_object_get(p->result, "failed"), "runs without a result",
+               failure);
+    sheet_section(s, "command", "Command", false);
+    TALLY_TRY(write_command(p));
     sheet_end(s, "Written by tally " TALLY_VERSION ".");
     TALLY_TRY(tally_arena_check(&p->report.memory, "the page"));
     TALLY_TRY(tally_strbuf_status(&s->text));
@@ -274,10 +316,10 @@ tally_status html_check(html_output output)
     return output.plots ? plot_files_check(&(plot_files){output.plots}) : TALLY_OK;
 }
 
-tally_status html_write(html_page *p, const html_section *sections, html_output output)
+tally_status html_write(html_page *p, html_output output)
 {
     const tally_status status =
-        output.page || output.plots ? write_page(p, sections, output) : TALLY_OK;
+        output.page || output.plots ? write_page(p, output) : TALLY_OK;
 
     plot_files_close(&p->report.files);
     tally_strbuf_close(&p->report.sheet.text);

@@ -212,12 +212,17 @@ static tally_status check_output(const bench_runner *r)
     const char *output = r->call->output;
     char name[2][BENCH_ENTRY_MOST];
 
-    for (const bench_row *a = r->rows; a < r->rows + r->count; a++)
+    for (const bench_row *a = r->rows; a < r->rows + r->count; a++) {
+        if (strcmp(name_of(a, name[0]), "lock") == 0 || strcmp(name[0], "plots") == 0 ||
+            strcmp(name[0], "report.html") == 0)
+            return TALLY_FAIL(OPTION, "%s: the name %s is reserved", a->method,
+                              name[0]);
         for (const bench_row *b = r->rows; b < a; b++)
             if (strcmp(a->method, b->method) != 0 &&
-                strcmp(name_of(a, name[0]), name_of(b, name[1])) == 0)
+                strcmp(name[0], name_of(b, name[1])) == 0)
                 return TALLY_FAIL(OPTION, "%s and %s would share the folder %s",
                                   b->method, a->method, name[0]);
+    }
     if (tally_exists_in(output, "manifest.json"))
         return TALLY_FAIL(
             BUSY, "%s already holds a run of tally train; choose another --output",

@@ -1,6 +1,5 @@
-/* page.c — the result of `tally bench scaling` as an HTML page, made from its JSON. */
+/* page.c — the plots of `tally bench scaling`, made from its JSON. */
 
-#include "tools/bench/fairness/tables.h"
 #include "tools/bench/scaling/result.h"
 
 /* Both axes are logarithmic, so the ideal is a straight line and a slowdown stays visible. */
@@ -40,110 +39,12 @@ static tally_status draw_curve(html_page *p)
     return report_draw_chart(&p->report, &c);
 }
 
-static tally_status draw(html_page *p)
+tally_status scaling_draw(html_page *p)
 {
     static const html_chart causes = {"time", "Seconds by cause", "seconds", "cause",
                                       1,      scaling_parts};
 
     if (html_number(json_array_get(p->rows, 0), "speedup") > 0)
         TALLY_TRY(draw_curve(p));
-    TALLY_TRY(html_bars(p, &causes));
-    return TALLY_OK;
-}
-
-static tally_status write_speedup(html_page *p)
-{
-    static const html_field fields[] = {
-        {"seconds",      "Seconds"     },
-        {"speedup",      "Speedup"     },
-        {"efficiency",   "Efficiency"  },
-        {"same_quality", "Same quality"},
-        {NULL,           NULL          }
-    };
-    char text[SCALING_TEXT_MAX];
-
-    sheet_say(&p->report.sheet, "%s", scaling_conclusion(p->result, text));
-    TALLY_TRY(draw(p));
-    sheet_say(&p->report.sheet, "%s", scaling_method(p->result, text));
-    html_table(p, "The whole run", false, fields);
-    return TALLY_OK;
-}
-
-static tally_status write_quality(html_page *p)
-{
-    static const html_field fields[] = {
-        {"accuracy",     "Accuracy"    },
-        {"loss",         "Loss"        },
-        {"same_quality", "Same quality"},
-        {NULL,           NULL          }
-    };
-
-    sheet_say(
-        &p->report.sheet,
-        "A model has the same quality if it is at most %g points less accurate than that of the first row; "
-        "without an accuracy, if its loss is at most %g %% higher.",
-        100 * SCALING_ACCURACY_TOLERANCE, 100 * SCALING_LOSS_TOLERANCE);
-    html_table(p, "Final quality", false, fields);
-    return TALLY_OK;
-}
-
-static tally_status write_time(html_page *p)
-{
-    sheet_say(
-        &p->report.sheet,
-        "Ideal is the work of the first row, divided evenly. Extra samples come from more epochs. Link is the "
-        "wait for transfers and the CPU time of the transport, and imbalance the wait for slower ranks. Fixed work, such as updates and compression, "
-        "does not shrink with a rank's batch; it is negative where a sample became cheaper.");
-    html_table(p, "Seconds by cause", false, scaling_parts);
-    return TALLY_OK;
-}
-
-static tally_status write_runs(html_page *p)
-{
-    static const html_field fields[] = {
-        {"ranks",         "Ranks"                 },
-        {"threads",       "Threads per rank"      },
-        {"batch",         "Batch per rank"        },
-        {"epochs",        "Epochs"                },
-        {"steps",         "Steps"                 },
-        {"busiest_share", "Busiest worker's share"},
-        {"seconds_min",   "Minimum seconds"       },
-        {"seconds_max",   "Maximum seconds"       },
-        {NULL,            NULL                    }
-    };
-
-    html_table(p, "The size of each run", true, fields);
-    for (size_t i = 0; i < json_array_size(p->rows); i++) {
-        const json_t *row = json_array_get(p->rows, i);
-        const char *flags = html_text(json_object_get(row, "auto"), "flags");
-
-        if (*flags)
-            sheet_say(&p->report.sheet, "On %s, auto chose %s.",
-                      html_text(row, "label"), flags);
-    }
-    return TALLY_OK;
-}
-
-tally_status scaling_page_write(html_output output, const json_t *result,
-                                const bench_call *call)
-{
-    static const html_section sections[] = {
-        {"speedup",  "Speedup",             write_speedup     },
-        {"quality",  "Quality",             write_quality     },
-        {"recipes",  "Recipes and seeds",   bench_html_records},
-        {"time",     "Where the time went", write_time        },
-        {"runs",     "Runs",                write_runs        },
-        {"failures", "Failures",            html_failures     },
-        {"command",  "Command",             html_command      },
-        {NULL,       NULL,                  NULL              },
-    };
-    html_page p = {
-        .title = "Tally benchmark: what more hosts gain",
-        .result = result,
-        .rows = json_object_get(result, "rows"),
-        .label = {"label", "Size"},
-        .call = call
-    };
-
-    return html_write(&p, sections, output);
+    return html_bars(p, &causes);
 }

@@ -2,7 +2,6 @@
 
 #include "tools/bench/scaling/result.h"
 
-#include "base/text.h"
 #include "tools/bench/fairness/tables.h"
 #include "tools/console/json.h"
 
@@ -10,15 +9,15 @@
 #include <stdio.h>
 #include <string.h>
 
-const html_field scaling_parts[SCALING_PARTS + 1] = {
-    [SCALING_IDEAL] = {"ideal_s",         "ideal"        },
-    [SCALING_EXTRA_SAMPLES] = {"extra_samples_s", "extra samples"},
-    [SCALING_LINK] = {"link_s",          "link"         },
-    [SCALING_FIXED] = {"fixed_s",         "fixed work"   },
-    [SCALING_IMBALANCE] = {"imbalance_s",     "imbalance"    },
-    [SCALING_EVALUATION] = {"evaluation_s",    "evaluation"   },
-    [SCALING_START] = {"start_s",         "start"        },
-    [SCALING_OTHER] = {"other_s",         "other"        },
+const cli_column scaling_parts[SCALING_PARTS + 1] = {
+    [SCALING_IDEAL] = {"ideal_s",         "ideal",         8,  3},
+    [SCALING_EXTRA_SAMPLES] = {"extra_samples_s", "extra samples", 13, 3},
+    [SCALING_LINK] = {"link_s",          "link",          8,  3},
+    [SCALING_FIXED] = {"fixed_s",         "fixed work",    10, 3},
+    [SCALING_IMBALANCE] = {"imbalance_s",     "imbalance",     9,  3},
+    [SCALING_EVALUATION] = {"evaluation_s",    "evaluation",    10, 3},
+    [SCALING_START] = {"start_s",         "start",         8,  3},
+    [SCALING_OTHER] = {"other_s",         "other",         8,  3},
 };
 
 tally_status scaling_row_fill(json_t *row, const json_t *runs, const json_t *baseline)
@@ -69,81 +68,94 @@ const json_t *scaling_best_row(const json_t *rows)
 
 /* ---- sentences ---- */
 
-const char *scaling_method(const json_t *result, char text[SCALING_TEXT_MAX])
+static void write_method(html_page *p)
 {
+    const json_t *result = p->result;
     const json_t *link = json_object_get(result, "link");
     const double rounds = html_number(result, "rounds"),
                  beta = html_number(link, "beta");
     char rate[CLI_SCALED_MAX];
-    size_t used = 0;
 
     if (json_is_object(link))
-        tally_text_append(
-            text, SCALING_TEXT_MAX, &used,
-            "Simulated with clock=%s, on links of %s with a latency of %g ms.\n",
-            html_text(result, "clock"),
-            beta > 0 ? cli_scaled(8 / beta, "bit/s", rate) : "unlimited rate",
-            1e3 * html_number(link, "alpha"));
+        html_say(p, "Simulated with clock=%s, on links of %s with a latency of %g ms.",
+                 html_text(result, "clock"),
+                 beta > 0 ? cli_scaled(8 / beta, "bit/s", rate) : "unlimited rate",
+                 1e3 * html_number(link, "alpha"));
     else if (json_is_true(json_object_get(result, "simulated")))
-        tally_text_append(text, SCALING_TEXT_MAX, &used, "Simulated.\n");
+        html_say(p, "Simulated.");
     else
-        tally_text_append(text, SCALING_TEXT_MAX, &used,
-                          "Measured on %s; starting the processes is not counted.\n",
-                          html_number(result, "nodes") > 1 ? "real hosts"
-                                                           : "the ranks of one host");
+        html_say(p, "Measured on %s; starting the processes is not counted.",
+                 html_number(result, "nodes") > 1 ? "real hosts"
+                                                  : "the ranks of one host");
     if (rounds > 1)
-        tally_text_append(text, SCALING_TEXT_MAX, &used,
-                          "Median time and mean quality of %.0f seeds", rounds);
+        html_say(
+            p,
+            "Median time and mean quality of %.0f seeds; quality is that of the %s set.",
+            rounds, html_text(result, "quality_split"));
     else
-        tally_text_append(text, SCALING_TEXT_MAX, &used, "One seed");
-    tally_text_append(text, SCALING_TEXT_MAX, &used, "; quality is that of the %s set.",
-                      html_text(result, "quality_split"));
-    return text;
+        html_say(p, "One seed; quality is that of the %s set.",
+                 html_text(result, "quality_split"));
 }
 
-const char *scaling_conclusion(const json_t *result, char text[SCALING_TEXT_MAX])
+static void write_conclusion(html_page *p)
 {
-    const json_t *rows = json_object_get(result, "rows"),
-                 *first = json_array_get(rows, 0);
-    const json_t *best = scaling_best_row(rows), *fastest = fastest_row(rows, false);
-    const char *unit = html_text(result, "unit");
-    size_t used = 0;
+    const json_t *best = scaling_best_row(p->rows),
+                 *fastest = fastest_row(p->rows, false);
+    const char *unit = html_text(p->result, "unit"),
+               *idle = html_number(json_object_get(best, "auto"), "idle_ranks") > 0
+                           ? " Some of them stay idle."
+                           : "";
 
-    if (json_array_size(rows) == 1)
-        tally_text_append(text, SCALING_TEXT_MAX, &used, "Only one %s has a result.",
-                          unit);
-    else if (best == first)
-        tally_text_append(text, SCALING_TEXT_MAX, &used,
-                          "More %ss do not deliver the same quality sooner than one.",
-                          unit);
+    if (json_array_size(p->rows) == 1)
+        html_say(p, "Only one %s has a result.", unit);
+    else if (best == json_array_get(p->rows, 0))
+        html_say(p, "More %ss do not deliver the same quality sooner than one.%s", unit,
+                 idle);
     else
-        tally_text_append(text, SCALING_TEXT_MAX, &used,
-                          "%s deliver the same quality %.2f times as fast as one.",
-                          html_text(best, "label"), html_number(best, "speedup"));
-    if (html_number(json_object_get(best, "auto"), "idle_ranks") > 0)
-        tally_text_append(text, SCALING_TEXT_MAX, &used, " Some of them stay idle.");
+        html_say(p, "%s deliver the same quality %.2f times as fast as one.%s",
+                 html_text(best, "label"), html_number(best, "speedup"), idle);
     if (fastest != best)
-        tally_text_append(text, SCALING_TEXT_MAX, &used,
-                          "\n%s are %.2f times as fast, with a worse model.",
-                          html_text(fastest, "label"), html_number(fastest, "speedup"));
-    if (json_is_false(json_object_get(result, "plain_baseline")))
-        tally_text_append(
-            text, SCALING_TEXT_MAX, &used,
-            "\nOne %s used a distributed method too, so these are no speedups over plain training; see --baseline.",
+        html_say(p, "%s are %.2f times as fast, with a worse model.",
+                 html_text(fastest, "label"), html_number(fastest, "speedup"));
+    if (json_is_false(json_object_get(p->result, "plain_baseline")))
+        html_say(
+            p,
+            "One %s used a distributed method too, so these are no speedups over plain training; see --baseline.",
             unit);
-    return text;
 }
 
 /* ---- tables ---- */
 
-void scaling_print_text(const json_t *result)
+/* The terminal has no room for these. */
+static void write_details(html_page *p)
 {
-    const json_t *rows = json_object_get(result, "rows");
-    const cli_column hosts = {
-        "hosts", strcmp(html_text(result, "unit"), "host") == 0 ? "hosts" : "ranks", 5,
-        0};
-    const cli_column summary[] = {
-        hosts,
+    static const cli_column columns[] = {
+        {"ranks",         "ranks"},
+        {"threads",               "threads/rank"},
+        {"efficiency","efficiency"},
+        {"seconds_min",    "min seconds"},
+        {"seconds_max",               "max seconds"},
+        {NULL}
+    };
+
+    html_say(
+        p,
+        "Ideal is the work of the first row, divided evenly. Extra samples come from more epochs. Link is the "
+        "wait for transfers and the CPU time of the transport, and imbalance the wait for slower ranks. Fixed work, such as updates and compression, "
+        "does not shrink with a rank's batch; it is negative where a sample became cheaper. With a server or ADMM, all waiting is link. "
+        "Start is the setup without starting the processes, and other the checks between steps.");
+    html_table(p, p->rows, "the size and spread of the runs", columns);
+    html_say(
+        p,
+        "A model has the same quality if it is at most %g points less accurate than that of the first row; "
+        "without an accuracy, if its loss is at most %g %% higher.",
+        100 * SCALING_ACCURACY_TOLERANCE, 100 * SCALING_LOSS_TOLERANCE);
+}
+
+void scaling_write_tables(html_page *p)
+{
+    const json_t *rows = p->rows;
+    static const cli_column summary[] = {
         {"seconds",       "seconds",      8,  3},
         {"speedup",       "speedup",      7,  2},
         {"accuracy",      "accuracy",     8,  4},
@@ -155,32 +167,26 @@ void scaling_print_text(const json_t *result)
         {"busiest_share", "busiest",      7,  2},
         {NULL,            NULL,           0,  0},
     };
-    cli_column parts[SCALING_PARTS + 2] = {hosts};
-    char text[SCALING_TEXT_MAX];
 
-    for (int p = 0; p < SCALING_PARTS; p++) {
-        const int width = (int)strlen(scaling_parts[p].title);
-
-        parts[p + 1] = (cli_column){scaling_parts[p].key, scaling_parts[p].title,
-                                    width > 8 ? width : 8, 3};
-    }
-    printf("%s\n\n", scaling_method(result, text));
-    bench_print_rows(rows, CLI_TEXT, summary);
-    puts("\nWhere the seconds went");
-    bench_print_rows(rows, CLI_TEXT, parts);
-    bench_print_records(rows, "label");
-    putchar('\n');
+    if (p->is_html) write_conclusion(p);
+    write_method(p);
+    html_table(p, rows, "the whole run", summary);
+    html_table(p, rows, "where the seconds went", scaling_parts);
+    if (p->is_html) write_details(p);
+    bench_write_records(p);
+    if (!p->is_html) putchar('\n');
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
         const char *flags = html_text(json_object_get(row, "auto"), "flags");
 
         if (!*flags) continue;
-        printf("On %s, auto chose %s", html_text(row, "label"), flags);
         if (html_number(json_object_get(row, "auto"), "idle_ranks") > 0)
-            printf(", and used only %.0f of the ranks", html_number(row, "ranks"));
-        putchar('\n');
+            html_say(p, "On %s, auto chose %s, and used only %.0f of the ranks",
+                     html_text(row, "label"), flags, html_number(row, "ranks"));
+        else
+            html_say(p, "On %s, auto chose %s", html_text(row, "label"), flags);
     }
-    puts(scaling_conclusion(result, text));
+    if (!p->is_html) write_conclusion(p);
 }
 
 void scaling_print_csv(const json_t *result)

@@ -7,7 +7,7 @@
 #include "tools/bench/scaling/measurement.h"
 
 /* The parts of the time, in the order of scaling_divide, and then a NULL key. */
-extern const html_field scaling_parts[SCALING_PARTS + 1];
+extern const cli_column scaling_parts[SCALING_PARTS + 1];
 
 /* Adds the figures of these runs to a row.  Returns TALLY_MEMORY. */
 tally_status scaling_row_fill(json_t *row, const json_t *runs, const json_t *baseline);
@@ -15,17 +15,8 @@ tally_status scaling_row_fill(json_t *row, const json_t *runs, const json_t *bas
 /* The fastest row that keeps the quality of the first. */
 const json_t *scaling_best_row(const json_t *rows);
 
-enum { SCALING_TEXT_MAX = 512 };
-
-/* Sentences on how it was measured, and on what it shows.  Both return text. */
-const char *scaling_method(const json_t *result, char text[SCALING_TEXT_MAX]);
-const char *scaling_conclusion(const json_t *result, char text[SCALING_TEXT_MAX]);
-
-void scaling_print_text(const json_t *result);
 void scaling_print_csv(const json_t *result);
-
-/* page.c.  Returns TALLY_FILE or TALLY_MEMORY. */
-tally_status scaling_page_write(html_output output, const json_t *result,
-                                const bench_call *call);
+void scaling_write_tables(html_page *p);
+tally_status scaling_draw(html_page *p); /* page.c */
 
 #endif

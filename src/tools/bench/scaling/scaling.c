@@ -107,10 +107,19 @@ static tally_status report(const bench_runner *b, const scaling_request *r)
         failed |= json_array_append(rows, row->record);
     }
     json_auto_t *result = result_of(b, rows);
+    html_page page = {
+        "Tally benchmark: what more hosts gain",
+        result,
+        rows,
+        {"label", "size"},
+        &r->call,
+        scaling_write_tables,
+        scaling_draw
+    };
 
     if (failed || !result) return TALLY_FAIL(MEMORY, "no memory for the table as JSON");
     if (r->call.style == CLI_TEXT) bench_print_transport(b->comm);
-    if (r->call.style == CLI_TEXT) scaling_print_text(result);
+    if (r->call.style == CLI_TEXT) scaling_write_tables(&page);
     if (r->call.style == CLI_CSV) scaling_print_csv(result);
     if (r->call.style == CLI_JSON) TALLY_TRY(cli_json_print(json_incref(result)));
     fflush(stdout);
@@ -119,7 +128,7 @@ static tally_status report(const bench_runner *b, const scaling_request *r)
             row->record, "color",
             json_object_get(
                 json_object_get(json_array_get(row->runs, 0), "annotations"), "color"));
-    return scaling_page_write((html_output){r->html, r->plots}, result, &r->call);
+    return html_write(&page, (html_output){r->html, r->plots});
 }
 
 /* ---- the command ---- */

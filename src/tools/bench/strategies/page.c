@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-static const html_field fields[] = {
+static const cli_column fields[] = {
     {"hosts",          "Hosts"         },
     {"link",           "Link"          },
     {"bytes_per_host", "Bytes per host"},
@@ -62,7 +62,7 @@ static void write_lines(html_page *p, const char *key)
         sheet_say(&p->report.sheet, "%s", json_string_value(json_array_get(lines, i)));
 }
 
-static tally_status write_costs(html_page *p)
+static tally_status draw_costs(html_page *p)
 {
     TALLY_TRY(draw(p, (plot_caption){"step-time", "Time per step"},
                    (plot_axis){"milliseconds", "step_ms", .may_be_logarithmic = true,
@@ -70,37 +70,33 @@ static tally_status write_costs(html_page *p)
     TALLY_TRY(draw(p, (plot_caption){"bytes", "Bytes per host and step"},
                    (plot_axis){"bytes sent", "bytes_per_host", PLOT_BYTES,
                                .may_be_logarithmic = true, .includes_zero = true}));
-    TALLY_TRY(draw(
+    return draw(
         p, (plot_caption){"efficiency", "Efficiency"},
-        (plot_axis){"efficiency", "efficiency", PLOT_SHARE, .includes_zero = true}));
-    html_table(p, "One step", false, fields);
-    sheet_say(&p->report.sheet, "%s", STRATEGIES_LEGEND);
-    write_lines(p, "notes");
-    return TALLY_OK;
+        (plot_axis){"efficiency", "efficiency", PLOT_SHARE, .includes_zero = true});
 }
 
-static tally_status write_assumptions(html_page *p)
+static void write_tables(html_page *p)
 {
+    html_table(p, p->rows, "One step", fields);
+    html_say(p, "%s", STRATEGIES_LEGEND);
+    write_lines(p, "notes");
+    sheet_section(&p->report.sheet, "assumptions", "Assumptions", false);
     write_lines(p, "assumptions");
-    return TALLY_OK;
 }
 
 tally_status strategies_page_write(const strategies_table *t)
 {
-    static const html_section sections[] = {
-        {"costs",       "Costs",       write_costs      },
-        {"assumptions", "Assumptions", write_assumptions},
-        {"command",     "Command",     html_command     },
-        {NULL,          NULL,          NULL             },
-    };
     html_page p = {
-        .result = t->result,
-        .rows = json_object_get(t->result, "rows"),
-        .label = {"strategy", "Strategy"},
-        .call = t->call
+        NULL,
+        t->result,
+        json_object_get(t->result, "rows"),
+        {"strategy", "Strategy"},
+        t->call,
+        write_tables,
+        draw_costs
     };
 
     p.title = report_format(&p.report, "Tally benchmark: the %s cost of each strategy",
                             html_text(t->result, "basis"));
-    return html_write(&p, sections, (html_output){t->job->html, t->job->plots});
+    return html_write(&p, (html_output){t->job->html, t->job->plots});
 }

@@ -14,7 +14,6 @@
 #include "base/text.h"
 #include "comm/collective/cost.h"
 #include "run/method.h"
-#include "tools/bench/fairness/tables.h"
 #include "tools/bench/html/html.h"
 #include "tools/console/json.h"
 #include "tools/console/words.h"
@@ -353,12 +352,8 @@ static void print_csv(const json_t *rows)
         {"exchange_ms"}, {"step_ms"},        {"efficiency"},
         {"method"},      {"flags"},          {link_width(rows) ? "link" : NULL},
         {NULL}};
-    cli_table table;
 
-    cli_table_open(&table, CLI_CSV, columns);
-    for (size_t i = 0; i < json_array_size(rows); i++)
-        bench_write_cells(&table, json_array_get(rows, i), columns);
-    cli_table_close(&table);
+    bench_print_rows(rows, CLI_CSV, columns);
 }
 
 tally_status strategies_report(strategies_table *t)
