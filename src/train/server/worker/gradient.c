@@ -96,6 +96,13 @@ static tally_status straggle(worker *w)
     return tally_worker_nap(w, seconds);
 }
 
+static int own_shard(const worker *w)
+{
+    const server_job *job = w->job;
+
+    return job->comm->rank - (job->comm->size - job->workers);
+}
+
 /* Gathered gradients add up to the mean of their step.  Otherwise a worker with a partition goes
  * through its own samples at its own pace, whichever tickets it gets. */
 static tally_samples select_batch(worker *w, uint64_t ticket)
@@ -110,7 +117,7 @@ static tally_samples select_batch(worker *w, uint64_t ticket)
         part = w->part;
     } else if (tally_sampler_is_partitioned(job->sampler) && !gathers) {
         step = job->first_batch + w->taken;
-        part = job->comm->rank - (job->comm->size - job->workers);
+        part = own_shard(w);
     }
     tally_samples s = trainer_batch(job->sampler, w->learner.weighting, job->workers,
                                     step, part, !gathers, w->rows);
@@ -162,6 +169,22 @@ static void begin_gradient(worker *w, uint64_t ticket)
                         .rate = tally_schedule_rate(w->job->schedule, step)};
 }
 
+/* An adaptive optimizer would cancel a weight on the gradients, so the size of a shard scales the push. */
+static void weigh_by_shard(worker *w)
+{
+    const server_job *job = w->job;
+    const batch_weighting *weighting = w->learner.weighting;
+
+    if (!tally_sampler_is_partitioned(job->sampler) || !weighting ||
+        !weighting->weighs_shards || !weighting->mix_weighs_shards)
+        return;
+    const double weight = (double)job->sampler->shards->count[own_shard(w)] *
+                          job->workers / (double)job->sampler->train_count;
+
+    tally_vector_scale((tally_real)weight, w->slot->g, job->f->layout.length,
+                       w->slot->g);
+}
+
 /* The gradients of a turn, each followed by a step of this worker's own. */
 static tally_status take_turn(worker *w, tally_score *sum)
 {
@@ -183,6 +206,7 @@ static tally_status take_turn(worker *w, tally_score *sum)
         tally_score_add(sum, &score);
     }
     w->steps->say(l, w->slot->g);
+    weigh_by_shard(w);
     return TALLY_OK;
 }
 
