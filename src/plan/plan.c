@@ -56,6 +56,7 @@ static tally_status choose_numbers(recipe *r)
     if (r->settings->mode != PLAN_FIXED) plan_choose_warmup(r);
     adapt_admm(r);
     if (r->settings->mode != PLAN_FIXED) adapt_rounds(r);
+    rounds_adapt_to_signs(r);
     TALLY_TRY(resume_follow_workers(r));
     plan_choose_exchange(r);
     plan_choose_batch_norm(r);

@@ -79,6 +79,22 @@ void rounds_choose_keys(recipe *r)
                       "the last round loses no work");
 }
 
+/* Signs have no scale, so the outer learning rate is how far each weight moves in a round.  A rate that
+ * suits the mean of the updates destroys the model.  The limit is the usual rate of an outer Signum. */
+void rounds_adapt_to_signs(recipe *r)
+{
+    static const double max_rate = 0.01, share_per_step = 0.0125;
+    const tally_config *c = r->settings->resolved;
+    const double rate = share_per_step * c->rate * recipe_number(r, "mix.every");
+    const bool has_derived_rate =
+        r->settings->mode == PLAN_DERIVED && !plan_is_given(r->settings, "rate");
+
+    if (c->recipe != RECIPE_MANUAL &&
+        (r->has[CAP_signs_only] || r->has[CAP_sign_aggregate]))
+        recipe_set(r, "mix.rate", has_derived_rate ? fmin(rate, max_rate) : max_rate,
+                   "signs move each weight by the outer rate");
+}
+
 /* Outer momentum needs many rounds to correct its overshoot, and error feedback to send what it
  * holds.  In very few rounds, a rank keeps all that it has not sent.  With a round length of their
  * own, the user or --strategy auto has decided what the link can carry. */

@@ -251,6 +251,9 @@ void gossip_choose_groups(recipe *r);
 
 void rounds_choose_keys(recipe *r);
 
+/* Sets the outer learning rate if the ranks vote on their updates, after the inner one. */
+void rounds_adapt_to_signs(recipe *r);
+
 /* preset: the steps of a round in the strategy. */
 void rounds_adapt(recipe *r, double preset);
 

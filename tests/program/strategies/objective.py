@@ -58,10 +58,24 @@ def class_weights():
 
 def unequal_shards():
     for method in "", "--mix outer:every=1", "--mix gossip", "--mix gossip --groups 1", "--mix federated:every=1", SERVER, \
-            f"{SERVER} --consistency bsp":
+            f"{SERVER} --consistency bsp", f"{SERVER} --consistency local_sgd:every=1":
         flags, ranks = f"--shards labels:k=1 --batch-size 2 {method}", 2 + (SERVER in method)
         expect_prior(0.1, flags, ranks)
         expect_prior(0.5, flags + " --class-weights balanced", ranks)
+
+
+def unequal_shards_with_adam():
+    """Adam cancels a worker's weight on its gradients.  Equal weights of these shards give 0.04 for the rare class."""
+    data = table("prior.csv", [(0.001 * (i % 2), int(i < 20)) for i in range(200)])
+    for form in "delayed", "predicted":
+        common, rare = saved(f"{data} --model softmax --optimizer adam --lr 0.02 --schedule cosine --epochs 10 --batch-size 2 "
+                             f"--shards dirichlet:alpha=0.01 --seed 1 {SERVER} --consistency local_sgd:form={form}", 3)["dense1.bias"]
+        assert abs(1 / (1 + math.exp(common - rare)) - 0.1) < 0.02, (form, common, rare)
+
+
+def signs_of_rounds():
+    for method in "--mix outer --exchange vote", "--strategy diloco --exchange vote", "--mix outer --aggregate majority":
+        assert train(f"--data digits {method}")["test_accuracy"] > 0.8, method
 
 
 def tokens():
@@ -112,10 +126,11 @@ def warnings():
                          ("its own classes", f"{norm} --batch-norm local"),
                          ("majority", "--shards sizes --strategy vote"),
                          ("drift apart", "--shards dirichlet --strategy diloco"),
-                         ("steps equally", f"--shards sizes {SERVER} --consistency local_sgd"),
+                         ("steps equally", f"--shards sizes {SERVER} --consistency easgd"),
                          ("most batches lack", "--class-weights 99,1,1,1,1,1,1,1,1,1 --batch-size 1 --clip 1")]:
         assert words in run(f"--data digits --dry-run {flags}", 4).stderr, flags
-    for flags in f"{norm} --compression bf16", f"--shards labels:k=4 {SERVER}", "--strategy sparseloco --class-weights balanced":
+    for flags in f"{norm} --compression bf16", f"--shards labels:k=4 {SERVER}", f"--shards sizes {SERVER} --consistency local_sgd", \
+            "--strategy sparseloco --class-weights balanced":
         assert "worse model" not in run(f"--data digits --dry-run {flags}", 4).stderr, flags
     for flags in "median", "krum:f=0", "centered_clip":
         assert "worse model" not in run(f"--data digits --dry-run --aggregate {flags}", 4).stderr, flags
@@ -149,5 +164,6 @@ def resuming():
     assert train("--resume copy --steps 12")["final_model_xxh3"] == expected
 
 
-for check in class_weights, unequal_shards, tokens, batch_statistics, batch_statistics_of_stages, warnings, resuming:
+for check in (class_weights, unequal_shards, unequal_shards_with_adam, signs_of_rounds, tokens, batch_statistics,
+              batch_statistics_of_stages, warnings, resuming):
     check()
