@@ -32,7 +32,7 @@ static const tally_option options[] = {
                  "the hash that a pretrained model must have; a run records it"),
     TALLY_OPTION(TEXT, tally_config, compute, "float", NULL,
                  "mixed precision: input type of matrix multiplications and "
-                 "convolutions"),
+                 "convolutions; the recipe's default is auto for mini-batch gradients"),
     TALLY_OPTION(
         CHOICE, tally_config, batch_norm, "sync", "sync|local|auto",
         "statistics of batch normalization in synchronous training: of all ranks or of each; auto, the recipe's default: of each if it has 4 samples and over 8 values per channel, and there are no shards"),

@@ -46,7 +46,7 @@ bool cli_data_defaults_has(const char *option)
 {
     for (size_t k = 0; k < COLUMNS; k++)
         if (strcmp(columns[k].option, option) == 0) return true;
-    return false;
+    return tally_config_field_is_of(option, "compute batch_norm");
 }
 
 static tally_status resolve(settings *request, size_t row)

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 
-/* Whether the table has a column for the option with this stored name. */
+/* Whether the help calls the default of the option with this stored name derived. */
 bool cli_data_defaults_has(const char *option);
 
 void cli_data_defaults_print(FILE *to);
