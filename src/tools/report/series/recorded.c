@@ -46,6 +46,7 @@ void report_read_recorded(report_page *p, report_run *r, const char *options)
                  hosts = report_run_number(r, "nodes");
     const char *sums = "none", *threads = report_run_option(r, "threads"),
                *method = report_method(p, r),
+               *start = tally_json_text_at(r->manifest, "initial_weights_xxh3"),
                *on_host =
                    report_format(p, "%g", report_run_number(r, "ranks_on_node_0"));
 
@@ -59,6 +60,7 @@ void report_read_recorded(report_page *p, report_run *r, const char *options)
                                report_run_option(r, "base_hash"),
                                tally_json_text_at(r->manifest, "layout")));
     add(p, r, "data", r->data_hash, report_format(p, "data %.6s", r->data_hash));
+    add(p, r, "weights", start, report_format(p, "initial weights %.6s", start));
     add(p, r, "method", report_format(p, "%s %d", method, report_run_ranks(r)), method);
     if (isfinite(initial))
         add(p, r, "initial", report_format(p, "%.4g", initial),
@@ -92,15 +94,6 @@ static bool is_resumed(const report_run *r)
     return json_array_size(json_object_get(r->manifest, TALLY_RESUMES_KEY)) > 0;
 }
 
-/* Weights of --init-from have no checksum, but other held-out rows alone change their loss less than this. */
-static bool began_far_apart(const report_run *a, const report_run *b)
-{
-    const double x = report_run_last(a, "initial/loss"),
-                 y = report_run_last(b, "initial/loss");
-
-    return *report_run_option(a, "start") && fabs(x - y) > fmax(fmin(x, y), 0.5);
-}
-
 const char *report_recorded_causes(const report_run *a, const report_run *b,
                                    const char *name)
 {
@@ -118,7 +111,7 @@ const char *report_recorded_causes(const report_run *a, const report_run *b,
     /* The seed chooses the held-out rows, and thus the initial loss and some derived options.  A resume may
      * have changed the options, however. */
     if (strcmp(report_run_option(a, "seed"), report_run_option(b, "seed")) != 0 &&
-        ((strcmp(name, "initial") == 0 && !began_far_apart(a, b)) ||
+        (strcmp(name, "initial") == 0 ||
          (strcmp(name, "options") == 0 && !is_resumed(a) && !is_resumed(b))))
         return NULL;
     if (strcmp(name, "transport") == 0 &&
@@ -126,6 +119,7 @@ const char *report_recorded_causes(const report_run *a, const report_run *b,
         return NULL;
     if (strcmp(name, "model") == 0)
         return "model data adapter start task pipeline freeze game environment";
+    if (strcmp(name, "weights") == 0) return "start";
     if (strcmp(name, "data") == 0)
         return "model data adapter start task shards validate";
     return strcmp(name, "machine") == 0 ? "" : "*";
