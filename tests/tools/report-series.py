@@ -180,9 +180,11 @@ def check_opening() -> None:
 
 def check_identity() -> None:
     """Only the runs named "same" are averaged."""
-    for folder in "model", "data", "placement", "nodes", "machine", "plugin", "extended", "clock", "weights":
+    for folder in "model", "data", "placement", "nodes", "machine", "plugin", "extended", "clock", "weights", "imported":
         assert [row[2] for row in opening(folder)[2:]] == ["1", "2"], (folder, opening(folder))
         assert len(lines(f"{folder}/loss-steps")) == 2
+    assert [row[2] for row in opening("unrecorded")[2:]] == ["3"], opening("unrecorded")
+    assert opening("twice") == opening("model"), opening("twice")
     head, _, simulated, measured = opening("clock")
     assert head[4:6] == ["simulated time (s)", "measured time (s)"] and simulated[5] == measured[4] == "", head
 

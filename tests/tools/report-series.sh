@@ -119,10 +119,23 @@ edit_manifest placement/other 's/"ranks_on_node_0": 1/"ranks_on_node_0": 2/'
 edit_manifest nodes/other 's/"nodes": 1/"nodes": 2/'
 edit_manifest machine/other 's/"machine": "/&another /'
 edit_manifest plugin/other 's/^  "ranks": 1,/& "plugins": [{"path": "own.py", "xxh3": "0123456789abcdef"}],/'
-train first --steps 300
-for seed in 1 2; do train weights/same$seed --init-from first --steps 12 --seed $seed; done
-rm -r first && train first --steps 1
-train weights/other --init-from first --steps 12 --seed 3
+# The source is replaced by almost the same weights, and one run is resumed afterwards.
+for steps in 20 21; do
+    rm -rf first first.safetensors && train first --steps $steps
+    cp first/checkpoints/*$steps/weights.safetensors first.safetensors
+    for run in $([ $steps = 20 ] && echo same1 same2 || echo other3); do
+        train "weights/$run" --init-from first --steps 12 --seed "${run: -1}"
+        train "imported/$run" --init-from first.safetensors --steps 12 --seed "${run: -1}"
+    done
+done
+cp -r weights/same1 resumed
+"$TALLY" train --resume resumed --steps 14 --quiet 2>err || fail "resumed: $(cat err)"
+grep -qF "$(grep initial_weights_xxh3 weights/same1/manifest.json || echo none recorded)" resumed/manifest.json ||
+    fail "a resume changes the checksum of the initial weights"
+cp -r weights unrecorded && edit_manifest unrecorded/other3 /initial_weights_xxh3/d
+ln -s model/same1 link
+"$TALLY" report model model/same2/ link ./model -o twice.md 2>err || fail "twice: $(cat err)"
+[ ! -s err ] || fail "twice: $(cat err)"
 for ((i = 0; i < 70; i++)); do
     mkdir many/$i && cp model/same1/{manifest.json,metrics.jsonl} many/$i
     edit_manifest many/$i "s/\"machine\": \"/&$i /"
@@ -131,8 +144,8 @@ mkdir -p nested/{2,8} && cp -r hosts/allreduce2-s? nested/2 && cp -r hosts/allre
 "$TALLY" report a=b=nested Vote=hosts/vote8-s{1,2} --plots plots/named -o named.md 2>err || fail "names: $(cat err)"
 "$TALLY" report hosts -o hosts.html 2>err || fail "$(cat err)"
 
-for runs in model data placement nodes machine plugin extended clock weights many attacks bits hosts teams batches links \
-    old long grid jitter nets cells keys scaled unscaled methods; do
+for runs in model data placement nodes machine plugin extended clock weights imported unrecorded many attacks bits \
+    hosts teams batches links old long grid jitter nets cells keys scaled unscaled methods; do
     "$TALLY" report $runs --plots "plots/$runs" -o $runs.md 2>err || fail "$runs: $(cat err)"
 done
 python3 -B "$here/report-series.py" || fail "the series"

@@ -20,8 +20,8 @@ report votes >again.html
 cmp -s votes.html again.html || fail "the same folder gives another page"
 mkdir other
 cp -r votes other
-report votes other/votes votes --format markdown >again.md
-for label in votes other/votes "3: votes"; do
+report votes other/votes --format markdown >again.md
+for label in votes other/votes; do
     grep -q "^| $label | vote | 3 |" again.md || fail "no run is called $label: $(grep '| vote | 3' again.md)"
 done
 report sums votes -o tables.md
@@ -249,7 +249,7 @@ cp -r votes wild
 sed -i 's/\("name":"train\/[a-z_]*loss","value":\).*/\19e35}/' wild/metrics.jsonl
 many=()
 for ((i = 0; i < 13; i++)); do
-    many+=(votes)
+    many+=("copy-${#many[@]}") && cp -r votes "${many[-1]}"
 done
 cp -r more-sums shared-out
 edit_manifest shared-out 's/"batch": "32"/"batch": "16"/'

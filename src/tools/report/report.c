@@ -17,6 +17,7 @@
 
 #include "base/file.h"
 #include "base/spec/pairs.h"
+#include "base/system/directory.h"
 #include "data/io/file_name.h"
 #include "data/json.h"
 #include "run/checkpoint/rewind/outputs.h"
@@ -83,13 +84,6 @@ static bool is_shared(const report_page *p, size_t i, const char *label)
     return false;
 }
 
-static bool is_taken(const char *const *texts, size_t i)
-{
-    for (size_t k = 0; k < i; k++)
-        if (strcmp(texts[k], texts[i]) == 0) return true;
-    return false;
-}
-
 /* The length of the folders with which all paths begin. */
 static size_t common_prefix(const report_page *p)
 {
@@ -102,7 +96,7 @@ static size_t common_prefix(const report_page *p)
     return n;
 }
 
-/* Runs with the same name are named by where their paths differ; equal paths get numbers. */
+/* Runs with the same name are named by where their paths differ. */
 static void label_runs(report_page *p)
 {
     const size_t common = common_prefix(p);
@@ -111,8 +105,6 @@ static void label_runs(report_page *p)
         const report_run *r = &p->runs[i];
 
         p->name[i] = is_shared(p, i, r->name) ? r->path + common : r->name;
-        if (is_taken(p->name, i))
-            p->name[i] = report_format(p, "%zu: %s", i + 1, p->name[i]);
     }
 }
 
@@ -170,11 +162,19 @@ static bool is_run(report_page *p, const char *folder)
 
 typedef struct found_runs {
     const char *folders[REPORT_RUNS_MOST], *titles[REPORT_RUNS_MOST];
-    size_t count; /* may exceed the arrays */
+    size_t count;    /* may exceed the arrays */
+    size_t mentions; /* the count with repetitions */
 } found_runs;
 
+/* A run that is given again counts once, under the last title that it was given. */
 static void add_folder(found_runs *j, const char *path, const char *title)
 {
+    j->mentions++;
+    for (size_t i = 0; i < j->count && i < REPORT_RUNS_MOST; i++)
+        if (tally_is_same_file(j->folders[i], path)) {
+            if (title) j->titles[i] = title;
+            return;
+        }
     if (j->count < REPORT_RUNS_MOST) {
         j->folders[j->count] = path;
         j->titles[j->count] = title;
@@ -188,9 +188,9 @@ static void add_runs_in(found_runs *j, report_page *p, const char *folder,
 {
     struct dirent **entries = NULL;
     const int count = scandir(folder, &entries, NULL, versionsort);
-    const size_t before = j->count;
+    const size_t before = j->mentions;
 
-    for (int pass = 0; pass < 1 + (levels > 1) && j->count == before; pass++)
+    for (int pass = 0; pass < 1 + (levels > 1) && j->mentions == before; pass++)
         for (int i = 0; i < count; i++) {
             const char *name = entries[i]->d_name;
             const char *path =
@@ -212,7 +212,7 @@ static void add_runs_in(found_runs *j, report_page *p, const char *folder,
 static void add_word(found_runs *j, report_page *p, const char *word)
 {
     const char *folder = word, *title = NULL;
-    const size_t before = j->count;
+    const size_t before = j->mentions;
 
     for (const char *at = strchr(word, '='); at && !tally_file_exists(folder);
          at = strchr(at + 1, '='))
@@ -221,7 +221,7 @@ static void add_word(found_runs *j, report_page *p, const char *word)
             title = report_format(p, "%.*s", (int)(at - word), word);
         }
     if (!is_run(p, folder)) add_runs_in(j, p, folder, title, 3);
-    if (j->count == before) add_folder(j, folder, title);
+    if (j->mentions == before) add_folder(j, folder, title);
 }
 
 /* The name that --compare of tally bench train gave to the method, or NULL. */
