@@ -65,6 +65,14 @@ for table in "", "--all":
     assert rows(f"{job} {ALL_LINKS}") == [{**row, "link": link} for link in LINKS for row in rows(f"{job} --link {link}")]
     assert list(dict.fromkeys(row["link"] for row in csv.DictReader(tally(f"bench predict {job} {ALL_LINKS} --csv").splitlines()))) == LINKS
 
+# The last column of the CSV is the speedup.
+for flags in "--link 10gbit,25us", ALL_LINKS:
+    job = f"{LARGE} --hosts 8 --compute 1 {flags}"
+    head, *cells = csv.reader(tally(f"bench predict {job} --csv").splitlines())
+    assert head[10:] == ["flags", *["link"] * (flags == ALL_LINKS), "speedup"] and len(cells) == len(rows(job)), head
+    for line, row in zip(cells, rows(job)):
+        assert abs(float(line[-1]) / row["speedup"] - 1) < 1e-3 if row["speedup"] else line[-1] == "", (line, row)
+
 # A long backward pass hides all but TCP's time at both ends.
 for flags in "--comm.tcp_byte 1e-9", "--comm sim:tcp_byte=1e-9", "--net sim:tcp_byte=1e-9", "--net sim:tcp_byte=5e-9 --comm.tcp_byte 1e-9":
     row, = rows(f"{LARGE} --hosts 8 --compute 10 --strategy allreduce --link 25gbit,25us {flags}")

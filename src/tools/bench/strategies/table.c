@@ -344,14 +344,24 @@ static void print_text(const strategies_table *t)
     print_lines(stdout, json_object_get(t->result, "notes"));
 }
 
-static void print_csv(const json_t *rows)
+static void print_csv(const json_t *rows, bool has_speedups)
 {
-    const cli_column columns[] = {
-        {"hosts"},       {"ranks"},          {"training_hosts"},
-        {"strategy"},    {"bytes_per_host"}, {"payload_per_host"},
-        {"exchange_ms"}, {"step_ms"},        {"efficiency"},
-        {"method"},      {"flags"},          {link_width(rows) ? "link" : NULL},
-        {NULL}};
+    const char *link = link_width(rows) ? "link" : NULL,
+               *speedup = has_speedups ? "speedup" : NULL;
+    const cli_column columns[] = {{"hosts"},
+                                  {"ranks"},
+                                  {"training_hosts"},
+                                  {"strategy"},
+                                  {"bytes_per_host"},
+                                  {"payload_per_host"},
+                                  {"exchange_ms"},
+                                  {"step_ms"},
+                                  {"efficiency"},
+                                  {"method"},
+                                  {"flags"},
+                                  {link ? link : speedup},
+                                  {link ? speedup : NULL},
+                                  {NULL}};
 
     bench_print_rows(rows, CLI_CSV, columns);
 }
@@ -367,7 +377,7 @@ tally_status strategies_report(strategies_table *t)
             html_text(json_array_get(json_object_get(t->result, "failed"), 0),
                       "reason"));
     if (t->call->style == CLI_CSV) {
-        print_csv(rows);
+        print_csv(rows, is_predicted(t));
         print_lines(stderr, json_object_get(t->result, "notes"));
     }
     append(
