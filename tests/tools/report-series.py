@@ -180,7 +180,8 @@ def check_opening() -> None:
 
 def check_identity() -> None:
     """Only the runs named "same" are averaged."""
-    for folder in "model", "data", "placement", "nodes", "machine", "plugin", "extended", "clock", "weights", "imported":
+    for folder in ("model", "data", "placement", "nodes", "machine", "plugin", "extended", "clock",
+                   "weights", "imported"):
         assert [row[2] for row in opening(folder)[2:]] == ["1", "2"], (folder, opening(folder))
         assert len(lines(f"{folder}/loss-steps")) == 2
     assert [row[2] for row in opening("unrecorded")[2:]] == ["3"], opening("unrecorded")
