@@ -214,6 +214,7 @@ static void write_details(html_page *p)
         if (!has_target || isfinite(html_number(json_array_get(rows, i), "target_s")))
             json_array_append(timed, json_array_get(rows, i));
     if (json_array_size(timed) == 0) return;
+    html_section(p, "costs", "Speedup and bytes");
     snprintf(caption, sizeof caption,
              "%s relative to %s, and the busiest worker's share of the samples",
              has_target ? "speed to the target" : "throughput",

@@ -126,8 +126,14 @@ static void write_recipes(html_page *p)
 
 void bench_write_records(html_page *p)
 {
+    static const cli_column failure[3] = {
+        {"outcome", "outcome"},
+        {"reason",  "reason" }
+    };
+    const json_t *failed = json_object_get(p->result, "failed");
     char title[MAX_TEXT];
 
+    html_section(p, "recipes", "Recipes and seeds");
     write_recipes(p);
     for (const struct quality *q = qualities; q < qualities + 2; q++) {
         const json_t *row = find_typical(p->rows, q->columns->key);
@@ -136,6 +142,10 @@ void bench_write_records(html_page *p)
                  q->name);
         if (row) html_table(p, p->rows, title, q->columns);
     }
+    if (!p->is_html) return;
+    html_section(p, "failures", "Failures");
+    html_table(p, failed, "runs without a result", failure);
+    if (!json_array_size(failed)) html_say(p, "No run was refused or diverged.");
 }
 
 report_values bench_values_of_rows(const json_t *rows, const char *key)

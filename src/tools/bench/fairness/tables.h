@@ -11,7 +11,8 @@ enum { BENCH_RECORD_COLUMNS = 16 };
 /* The columns that a row's record adds to CSV, and then a NULL key. */
 extern const cli_column bench_record_columns[BENCH_RECORD_COLUMNS + 1];
 
-/* The tables of the recipes and, if most rows have it, of the final quality. */
+/* The tables of the recipes and, if most rows have it, of the final quality.  A page also gets
+ * the failures. */
 void bench_write_records(html_page *p);
 
 /* The strategies on the most hosts, each with its text under this key. */

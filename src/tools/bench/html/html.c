@@ -88,6 +88,11 @@ void bench_print_rows(const json_t *rows, cli_style style, const cli_column *col
     cli_table_close(&table);
 }
 
+void html_section(html_page *p, const char *id, const char *title)
+{
+    if (p->is_html) sheet_section(&p->report.sheet, id, title, false);
+}
+
 void html_say(html_page *p, const char *format, ...)
 {
     va_list arguments;
@@ -265,11 +270,6 @@ static tally_status write_command(html_page *p)
 
 static tally_status write_page(html_page *p, html_output output)
 {
-    static const cli_column failure[] = {
-        {"outcome", "outcome"},
-        {"reason",         "reason"},
-        {NULL}
-    };
     report_sheet *s = &p->report.sheet;
 
     p->is_html = true;
@@ -277,11 +277,9 @@ static tally_status write_page(html_page *p, html_output output)
     sheet_begin(s, p->title);
     sheet_section(s, "plots", "Plots", false);
     TALLY_TRY(p->draw(p));
-    sheet_section(s, "tables", "Tables", false);
+    sheet_section(s, "results", "Results", false);
     p->write_tables(p);
-    html_table(p, json_object_get(p->result, "failed"), "runs without a result",
-               failure);
-    sheet_section(s, "command", "Command", false);
+    sheet_section(s, "command", "Command", true);
     TALLY_TRY(write_command(p));
     sheet_end(s, "Written by tally " TALLY_VERSION ".");
     TALLY_TRY(tally_arena_check(&p->report.memory, "the page"));

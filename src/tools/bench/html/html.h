@@ -63,6 +63,9 @@ const char *html_clock_note(const html_page *p);
 /* For a plot of times: the same, but with that note if the result's "clock" is "flops". */
 const char *html_time_note(const html_page *p);
 
+/* Begins a section of the page; the terminal has none. */
+void html_section(html_page *p, const char *id, const char *title);
+
 /* A line of standard output, or a paragraph of the page. */
 void html_say(html_page *p, const char *format, ...) TALLY_PRINTF(2, 3);
 

@@ -144,6 +144,7 @@ static void write_details(html_page *p)
         "wait for transfers and the CPU time of the transport, and imbalance the wait for slower ranks. Fixed work, such as updates and compression, "
         "does not shrink with a rank's batch; it is negative where a sample became cheaper. With a server or ADMM, all waiting is link. "
         "Start is the setup without starting the processes, and other the checks between steps.");
+    html_section(p, "runs", "Runs");
     html_table(p, p->rows, "the size and spread of the runs", columns);
     html_say(
         p,
@@ -171,10 +172,6 @@ void scaling_write_tables(html_page *p)
     if (p->is_html) write_conclusion(p);
     write_method(p);
     html_table(p, rows, "the whole run", summary);
-    html_table(p, rows, "where the seconds went", scaling_parts);
-    if (p->is_html) write_details(p);
-    bench_write_records(p);
-    if (!p->is_html) putchar('\n');
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
         const char *flags = html_text(json_object_get(row, "auto"), "flags");
@@ -186,7 +183,13 @@ void scaling_write_tables(html_page *p)
         else
             html_say(p, "On %s, auto chose %s", html_text(row, "label"), flags);
     }
-    if (!p->is_html) write_conclusion(p);
+    html_section(p, "time", "Where the time went");
+    html_table(p, rows, "where the seconds went", scaling_parts);
+    if (p->is_html) write_details(p);
+    bench_write_records(p);
+    if (p->is_html) return;
+    putchar('\n');
+    write_conclusion(p);
 }
 
 void scaling_print_csv(const json_t *result)

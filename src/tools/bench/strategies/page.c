@@ -80,7 +80,7 @@ static void write_tables(html_page *p)
     html_table(p, p->rows, "One step", fields);
     html_say(p, "%s", STRATEGIES_LEGEND);
     write_lines(p, "notes");
-    sheet_section(&p->report.sheet, "assumptions", "Assumptions", false);
+    html_section(p, "assumptions", "Assumptions");
     write_lines(p, "assumptions");
 }
 
