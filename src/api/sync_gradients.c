@@ -214,9 +214,11 @@ static double update_means(tally_sync *s, const double *all)
         usual += n * mean;
         means[i] = (tally_real)(mean > 0 ? mean + (sent - mean) / steps : sent);
     }
-    const bool moved = usual > 0 && has_moved(&pass->streak, pass->age, now / usual);
+    /* A young state may be that of a spike, and would make this result far too large. */
+    const int age = pass->age < MAX_STREAK && now < usual ? 1 : pass->age;
+    const bool moved = usual > 0 && has_moved(&pass->streak, age, now / usual);
 
-    pass->age += pass->age < MAX_STREAK;
+    pass->age = moved ? 0 : pass->age + (pass->age < MAX_STREAK);
     return moved ? now / usual : 1;
 }
 

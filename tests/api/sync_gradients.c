@@ -99,6 +99,7 @@ static tally_status check_scales(tally_comm *c, void *m)
     } cases[] = {
         {20, 21, 21, 1e6  },
         {0,  1,  2,  1e6  },
+        {1,  4,  4,  1e3  },
         {0,  1,  1,  1e-20},
         {0,  30, 38, 1e4  },
         {0,  30, 38, 1e-4 }

@@ -8,7 +8,7 @@
 use_pytorch_2
 use_package
 
-loops=(17 23 84 159) # batch norm on one rank, copied and discarded gradients, a table, spikes, overflows, a rollback
+loops=(17 23 73 84 159) # batch norm on one rank, copied and discarded gradients, a table, spikes, overflows, a rollback
 [[ -z ${TALLY_TEST_FULL:-} ]] || loops=(0-199)
 "$python" "$root/tests/python/loops/compare.py" "${loops[@]}" || fail "some loops differ from torchrun's"
 finish
