@@ -9,6 +9,7 @@
 
 #include <assert.h>
 #include <stdlib.h>
+#include <string.h>
 
 static void fetch_all(const tally_source *s, tally_split split, size_t count)
 {
@@ -24,6 +25,18 @@ static void fetch_all(const tally_source *s, tally_split split, size_t count)
     free(x);
 }
 
+/* Only gzip needs a stream, whose buffer takes the sanitizer far longer than an input. */
+static bool load(tally_data_file *f, const uint8_t *bytes, size_t count)
+{
+    if (count < 2 || (bytes[0] == 0x1f && bytes[1] == 0x8b))
+        return count > 0 &&
+               tally_data_file_unpack(f, "input", bytes, count) == TALLY_OK;
+    *f = (tally_data_file){strdup("input"), malloc(count), count};
+    assert(f->name && f->bytes);
+    memcpy(f->bytes, bytes, count);
+    return true;
+}
+
 static void open_set(const uint8_t *images, size_t image_count, const uint8_t *labels,
                      size_t label_count)
 {
@@ -34,8 +47,8 @@ static void open_set(const uint8_t *images, size_t image_count, const uint8_t *l
     for (int i = 0; ok && i < TALLY_PICTURE_PARTS; i++) {
         bool is_images = i == TALLY_TRAIN_IMAGES || i == TALLY_TEST_IMAGES;
 
-        ok = tally_data_file_unpack(&p->file[i], "input", is_images ? images : labels,
-                                    is_images ? image_count : label_count) == TALLY_OK;
+        ok = load(&p->file[i], is_images ? images : labels,
+                  is_images ? image_count : label_count);
     }
     if (ok && tally_images_open(&s, 0, TALLY_SCALE_STANDARD, 255) == TALLY_OK) {
         assert(s.train_count * s.features < image_count);
