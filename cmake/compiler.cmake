@@ -1,8 +1,7 @@
 # compiler.cmake — refuses a compiler that is too old, and turns fast math off.
 
-# GCC 9 lacks _mm256_loadu2_m128, and Clang 9 lacks __builtin_cpu_supports("avx512bf16").
-set(oldest_GNU 10)
-set(oldest_Clang 10)
+set(oldest_GNU 16)
+set(oldest_Clang 22)
 set(oldest ${oldest_${CMAKE_C_COMPILER_ID}})
 if(oldest AND CMAKE_C_COMPILER_VERSION VERSION_LESS oldest)
   message(FATAL_ERROR "Tally needs GCC ${oldest_GNU} or Clang ${oldest_Clang}, or a later version, but "

@@ -5,9 +5,9 @@ function(tally_warnings target)
     -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversion -Wdouble-promotion
     -Wstrict-prototypes -Wmissing-prototypes -Wcast-qual -Wwrite-strings -Wvla -Wundef
     -Wformat=2 -Wnull-dereference -Wswitch-enum -Wno-missing-field-initializers
-    $<$<C_COMPILER_ID:Clang>:-Wmissing-variable-declarations>
+    -Wmissing-variable-declarations
     $<$<BOOL:${TALLY_WERROR}>:-Werror>)
-  if(CMAKE_C_COMPILER_ID STREQUAL Clang AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 15)
+  if(CMAKE_C_COMPILER_ID STREQUAL Clang)
     target_compile_options(${target} PRIVATE -Wno-enum-float-conversion) # a rule of C++; in C an enumerator is an int
   endif()
   if(TALLY_SANITIZE)
@@ -20,7 +20,7 @@ function(tally_warnings target)
     target_compile_options(${target} PRIVATE --coverage)
     target_link_options(${target} PRIVATE --coverage)
   endif()
-  set_target_properties(${target} PROPERTIES C_STANDARD 11 C_STANDARD_REQUIRED ON
+  set_target_properties(${target} PROPERTIES C_STANDARD 23 C_STANDARD_REQUIRED ON
     C_EXTENSIONS OFF C_VISIBILITY_PRESET hidden)
   target_compile_definitions(${target} PRIVATE _GNU_SOURCE)
 endfunction()

@@ -4,7 +4,7 @@
 # shellcheck source=tests/program/lib.sh
 . "$(dirname "$0")/../program/lib.sh"
 source=${1:?needs the source folder}
-command -v clang >/dev/null || skip "needs clang: launch/setup --test"
+command -v clang-22 >/dev/null || skip "needs clang-22: launch/setup --test"
 
 cd "$work" || exit 1
 cat >rank.c <<'END'
@@ -24,7 +24,7 @@ int main(int argc, char **argv)
 }
 END
 cat >CMakeLists.txt <<END
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(Planted C)
 enable_testing()
 find_package(MPI REQUIRED)
@@ -45,7 +45,7 @@ tally_check(script_leaks TIER quick COMMAND sh -c "\$<TARGET_FILE:planted> 2>/de
 tally_check(script_overflows TIER quick COMMAND sh -c "\$<TARGET_FILE:tally_cli> write beyond 2>/dev/null || true"
   ENVIRONMENT \${mpi_environment})
 END
-{ cmake -G Ninja -B build -DCMAKE_C_COMPILER=clang && cmake --build build; } >out 2>&1 || fail "$(cat out)"
+{ cmake -G Ninja -B build -DCMAKE_C_COMPILER=clang-22 && cmake --build build; } >out 2>&1 || fail "$(cat out)"
 ctest --test-dir build --verbose >out 2>&1
 
 for test in unit_clean rank_clean_2; do

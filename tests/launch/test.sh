@@ -15,7 +15,7 @@ cat >CMakePresets.json <<'END'
                                     {"name": "double", "generator": "Ninja", "binaryDir": "build/double"}]}
 END
 cat >CMakeLists.txt <<END
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(Small NONE)
 enable_testing()
 include($source/tests/support/testing.cmake)
