@@ -32,7 +32,7 @@
 tally_status tally_store_take_push(tally_store *s, tally_client *p, uint32_t in_flight);
 
 /* NOLINTBEGIN(*reserved-identifier): the linker's names */
-#define WRAPS(name) __typeof__(name) __wrap_##name, __real_##name
+#define WRAPS(name) typeof(name) __wrap_##name, __real_##name
 
 WRAPS(sim_cpu_lap);
 WRAPS(sim_cpu_message_cost);
@@ -64,7 +64,7 @@ static const char uncharged[] = "gradient";
 static FILE *output;
 static double gradient_seconds, first_unlimited, read_cost;
 
-static _Thread_local struct {
+static thread_local struct {
     entry entries[MAX_OPERATIONS];
     const char *operation;
     simulated_team_totals totals; /* at the last reading */

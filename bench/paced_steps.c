@@ -36,7 +36,7 @@ static double time_multiplication(double seconds)
 }
 
 /* NOLINTBEGIN(*reserved-identifier): the linker's names */
-#define WRAPS(name) __typeof__(name) __wrap_##name, __real_##name
+#define WRAPS(name) typeof(name) __wrap_##name, __real_##name
 
 WRAPS(train_loop_begin_step);
 WRAPS(train_loop_end_step);

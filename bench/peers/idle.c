@@ -8,18 +8,17 @@
 #include <errno.h>
 #include <poll.h>
 #include <sched.h>
-#include <stdbool.h>
 #include <string.h>
 #include <time.h>
 
 enum { MAX_SOCKETS = 256, NAP_NANOSECONDS = 10000 };
 
 /* Those of the last poll, if none of them was ready. */
-static _Thread_local struct pollfd idle[MAX_SOCKETS];
-static _Thread_local nfds_t idle_count;
-static _Thread_local bool is_reducing;
+static thread_local struct pollfd idle[MAX_SOCKETS];
+static thread_local nfds_t idle_count;
+static thread_local bool is_reducing;
 /* Since the last wait.  A request may then be complete, which only the next test shows. */
-static _Thread_local bool was_ready;
+static thread_local bool was_ready;
 
 static int await_sockets(void)
 {

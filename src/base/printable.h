@@ -4,7 +4,6 @@
 #ifndef TALLY_BASE_PRINTABLE_H
 #define TALLY_BASE_PRINTABLE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* Returns the length in bytes of the character at s, at least 1.  *shown: it is valid

@@ -1,7 +1,6 @@
 #include "cli/blas_pool.h"
 
 #include <sched.h>
-#include <stdbool.h>
 #include <string.h>
 #include <sys/syscall.h>
 #include <unistd.h>

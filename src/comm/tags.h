@@ -67,11 +67,11 @@ enum {
 
 /* clang-format on */
 
-_Static_assert(CONTROL_TAGS_END <= 2 * TALLY_OWN_GATHER &&
-                   EXCHANGE_TAGS_END <= TALLY_TAG(TALLY_MIX, 0) &&
-                   MIX_TAGS_END <= TALLY_TAG(TALLY_STATE, 0) &&
-                   STATE_TAGS_END <= TALLY_TAG(TALLY_USER, 0),
-               "a channel has no tag left");
+static_assert(CONTROL_TAGS_END <= 2 * TALLY_OWN_GATHER &&
+                  EXCHANGE_TAGS_END <= TALLY_TAG(TALLY_MIX, 0) &&
+                  MIX_TAGS_END <= TALLY_TAG(TALLY_STATE, 0) &&
+                  STATE_TAGS_END <= TALLY_TAG(TALLY_USER, 0),
+              "a channel has no tag left");
 
 static inline bool channel_is_of_program(tally_channel channel)
 {

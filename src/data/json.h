@@ -6,7 +6,6 @@
 #include "tally/status.h"
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <string.h>
 
 /* json_loadb for a text that may have NUL in its strings, integers beyond 64 bits, which

@@ -4,7 +4,7 @@
 
 #include "data/progress.h"
 
-static _Thread_local tally_progress *listener;
+static thread_local tally_progress *listener;
 
 tally_progress *tally_progress_listen(tally_progress *p)
 {

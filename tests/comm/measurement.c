@@ -106,8 +106,8 @@ static struct fault {
     int from, to, rounds;
 } fault;
 
-static _Thread_local const tally_comm_ops *simulator;
-static _Thread_local link_survey survey;
+static thread_local const tally_comm_ops *simulator;
+static thread_local link_survey survey;
 
 static tally_status send_with_fault(tally_comm *c, int to, int tag, const void *p,
                                     size_t n, tally_request *r)

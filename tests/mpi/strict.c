@@ -14,7 +14,6 @@
 
 #include <mpi.h>
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -43,7 +42,7 @@ __attribute__((constructor)) static void read_mode(void)
     is_off = mode && strcmp(mode, "off") == 0;
 }
 
-static _Noreturn void violation(const message *m, const char *what)
+[[noreturn]] static void violation(const message *m, const char *what)
 {
     int rank = 0;
 

@@ -23,7 +23,6 @@
 #include <signal.h>
 #include <spawn.h>
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdio_ext.h>
 #include <stdlib.h>
@@ -33,8 +32,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define NEXT(function)                                                                 \
-    (__extension__(__typeof__(&(function))) dlsym(RTLD_NEXT, #function))
+#define NEXT(function) (__extension__(typeof(&(function))) dlsym(RTLD_NEXT, #function))
 
 static const char *folder, *pattern, *command; /* no folder: nothing is disturbed */
 static char kind[8];

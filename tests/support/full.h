@@ -3,7 +3,6 @@
 #ifndef TEST_FULL_H
 #define TEST_FULL_H
 
-#include <stdbool.h>
 #include <stdlib.h>
 
 static inline bool is_full_test(void)

@@ -4,8 +4,6 @@
 #ifndef TALLY_BASE_CGROUP_H
 #define TALLY_BASE_CGROUP_H
 
-#include <stdbool.h>
-
 /* folder: holds the files of one group, if it has any.  unified: cgroup v2. */
 typedef void tally_cgroup_visit(void *context, const char *folder, bool unified);
 

@@ -7,7 +7,6 @@
 
 #include <ifaddrs.h>
 #include <netinet/in.h>
-#include <stdbool.h>
 
 /* The environment variable in which the user, or `tally launch --interface`, names it. */
 #define TALLY_INTERFACE "TALLY_INTERFACE"

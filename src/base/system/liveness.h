@@ -3,7 +3,6 @@
 #ifndef TALLY_BASE_LIVENESS_H
 #define TALLY_BASE_LIVENESS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Equal for processes that see each other under the same process IDs; 0 if it is not known. */

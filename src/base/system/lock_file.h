@@ -5,7 +5,6 @@
 
 #include "tally/status.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Seconds without a heartbeat after which an owner counts as dead. */

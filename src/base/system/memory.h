@@ -10,7 +10,6 @@
 
 #include "tally/status.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Total bytes for all processes of this cgroup: physical memory, or the limit of the

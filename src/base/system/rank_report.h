@@ -3,8 +3,6 @@
 #ifndef TALLY_BASE_SYSTEM_RANK_REPORT_H
 #define TALLY_BASE_SYSTEM_RANK_REPORT_H
 
-#include <stdbool.h>
-
 /* A report is a line: the mark, the letter of an event, and an exit code.  It goes to a file, or on
  * other hosts to standard error, from which the launcher removes it. */
 #define TALLY_REPORT_MARK "@tally-report:"

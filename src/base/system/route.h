@@ -5,8 +5,6 @@
 
 #include "base/system/interface.h"
 
-#include <stdbool.h>
-
 /* The variable in which `tally launch` lists addresses of the job's hosts, with commas. */
 #define TALLY_PEERS "TALLY_PEERS"
 

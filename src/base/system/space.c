@@ -26,7 +26,7 @@ bool tally_space_is_lacking(tally_status status)
 
 bool tally_space_evict(const char *path, tally_space_level level)
 {
-    static _Thread_local bool is_evicting; /* the evictor may make a folder */
+    static thread_local bool is_evicting; /* the evictor may make a folder */
     tally_space_evictor *evict = evictor;
     char copy[TALLY_PATH_MOST], *existing = copy;
     struct stat info;

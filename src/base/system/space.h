@@ -5,7 +5,6 @@
 
 #include "tally/status.h"
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 /* What the cache gives up, in this order. */

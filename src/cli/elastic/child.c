@@ -77,8 +77,8 @@ static void close_if_open(int descriptor)
     if (descriptor >= 0) close(descriptor);
 }
 
-static _Noreturn void become(char *const *words, const pipes *p, child_streams streams,
-                             int death_signal, pid_t parent)
+[[noreturn]] static void become(char *const *words, const pipes *p,
+                                child_streams streams, int death_signal, pid_t parent)
 {
     setsid();
     child_reset_signals();

@@ -153,7 +153,7 @@ static void set_supervision(const rank *r, const json_t *start, int socket)
     fcntl(socket, F_SETFD, 0);
 }
 
-static _Noreturn void become(char *const *words, pid_t parent)
+[[noreturn]] static void become(char *const *words, pid_t parent)
 {
     child_reset_signals();
     child_mask_sigterm(SIG_UNBLOCK);

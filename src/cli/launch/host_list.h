@@ -5,7 +5,6 @@
 
 #include "tally/status.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { HOST_NAME_BYTES = 256, MAX_HOST_LIST_BYTES = 1 << 24 };

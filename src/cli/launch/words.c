@@ -163,7 +163,7 @@ tally_status command_capture(const command_line *c, double seconds,
                       (const char *)output->at);
 }
 
-_Noreturn void program_exec(char *const *words)
+[[noreturn]] void program_exec(char *const *words)
 {
     char host[256] = "";
 

@@ -44,6 +44,6 @@ tally_status command_capture(const command_line *c, double seconds,
                              tally_strbuf *output);
 
 /* Replaces this process, or ends it with a message and code 127. */
-_Noreturn void program_exec(char *const *words);
+[[noreturn]] void program_exec(char *const *words);
 
 #endif

@@ -12,7 +12,6 @@
 #include "tally/status.h"
 
 #include <limits.h>
-#include <stdbool.h>
 
 typedef struct tally_loaded {
     char path[PATH_MAX];     /* of libtally */

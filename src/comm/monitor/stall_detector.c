@@ -78,7 +78,7 @@ typedef struct packet {
     tally_row row; /* of an answer; other packets end before it */
 } packet;
 
-_Static_assert(sizeof(packet) <= STALL_MESSAGE_MAX, "the header's bound holds");
+static_assert(sizeof(packet) <= STALL_MESSAGE_MAX, "the header's bound holds");
 
 typedef enum phase {
     IDLE,
@@ -134,7 +134,7 @@ static void post(const stall_detector *d, int to, message_kind kind, uint32_t va
 {
     const uint32_t header[] = {kind, value};
 
-    _Static_assert(sizeof header == offsetof(packet, row), "a packet without its row");
+    static_assert(sizeof header == offsetof(packet, row), "a packet without its row");
     if (to != d->config.rank)
         d->config.ops->send(d->config.context, to, header, sizeof header);
 }
@@ -336,7 +336,7 @@ static void send_exits(stall_detector *d, double now)
     enter(d, EXITING, now + exit_seconds);
 }
 
-static _Thread_local tally_status warning_status = TALLY_NETWORK;
+static thread_local tally_status warning_status = TALLY_NETWORK;
 
 tally_status tally_stall_status(void)
 {

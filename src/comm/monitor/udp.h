@@ -8,7 +8,6 @@
 #include "tally/status.h"
 
 #include <netinet/in.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

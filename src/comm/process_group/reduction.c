@@ -219,7 +219,7 @@ void tally_pg_reduce(const tally_pg_call *call, const void *const *parts, int n,
 {
     const tally_pg_dtype dtype = call->dtype;
     const size_t size = dtypes[dtype].size;
-    _Alignas(64) block total, wide;
+    alignas(64) block total, wide;
 
     for (size_t at = 0; at < bytes; at += BLOCK * size) {
         size_t count = bytes - at < BLOCK * size ? (bytes - at) / size : BLOCK;

@@ -15,7 +15,7 @@
 
 static const int only_host;
 static const tally_data_group alone = {.size = 1, .hosts = 1, .host = &only_host};
-static _Thread_local const tally_data_group *current;
+static thread_local const tally_data_group *current;
 
 const tally_data_group *tally_group_set(const tally_data_group *group)
 {

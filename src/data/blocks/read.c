@@ -269,7 +269,7 @@ static tally_status map_input(tally_block_store *s, size_t unit)
 static tally_status publish(tally_block_store *s, size_t unit, const unit_state *u,
                             const block_record *r, block_state *b)
 {
-    static const _Alignas(STORE_ALIGNMENT) char empty[1];
+    static const alignas(STORE_ALIGNMENT) char empty[1];
 
     if (b->ready) return TALLY_OK;
     for (size_t i = 0; i < TALLY_BLOCK_ARRAYS; i++) {

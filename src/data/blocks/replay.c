@@ -14,8 +14,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-static _Thread_local bool is_active;
-static _Thread_local tally_strbuf topics; /* of all results so far */
+static thread_local bool is_active;
+static thread_local tally_strbuf topics; /* of all results so far */
 
 void tally_replay_begin(void)
 {

@@ -5,7 +5,6 @@
 
 #include "tally/status.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 
 extern const char *const tally_split_words[3]; /* "training", "validation", "test" */

@@ -3,8 +3,6 @@
 #ifndef TALLY_DATA_FILES_RESULTS_H
 #define TALLY_DATA_FILES_RESULTS_H
 
-#include <stdbool.h>
-
 /* Whether Tally has written the folder as a run or a search.  Local. */
 bool tally_folder_has_results(const char *folder);
 

@@ -3,7 +3,6 @@
 #ifndef TALLY_DATA_FILES_SPLIT_WORDS_H
 #define TALLY_DATA_FILES_SPLIT_WORDS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* Extends tally_split. */

@@ -5,8 +5,6 @@
 
 #include "tally/status.h"
 
-#include <stdbool.h>
-
 /* Whether the name ends in one of these extensions, such as ".htm .html", in any case. */
 bool tally_name_ends_in(const char *path, const char *extensions);
 

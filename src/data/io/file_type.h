@@ -5,7 +5,6 @@
 
 #include "tally/status.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 typedef enum tally_file_kind {

@@ -12,7 +12,6 @@
 #include "base/scalar.h"
 #include "data/io/unpack.h"
 
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 #include <zlib.h>

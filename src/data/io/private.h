@@ -5,8 +5,6 @@
 
 #include "tally/status.h"
 
-#include <stdbool.h>
-
 /* Makes the folder with mode 0700, and those above it as the umask says.  Existing ones stay as
  * they are.  Returns TALLY_FILE. */
 tally_status tally_private_folder_make(const char *path);

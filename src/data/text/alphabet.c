@@ -12,7 +12,6 @@
 #include "base/locale/utf8.h"
 #include "data/text/characters.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 enum { SHOWN = 188, OTHERS = 0x100 };

@@ -5,7 +5,6 @@
 
 #include "tally/status.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Entries are ordered by `first`, then by `second`. */

@@ -19,7 +19,7 @@
 
 enum { STRIP = 128, BLOCK = 64, PANEL = 16, PANEL_LANES = PANEL / TALLY_LANES };
 
-_Static_assert(PANEL % TALLY_LANES == 0, "a panel is whole registers");
+static_assert(PANEL % TALLY_LANES == 0, "a panel is whole registers");
 
 enum { MAX_CHANNELS = 2048 }; /* that are summed in one pass over a block */
 

@@ -25,8 +25,8 @@ typedef struct tally_factor {
     size_t row, column;
 } tally_factor;
 
-_Static_assert(TALLY_PARTS > 0 && TALLY_PANEL % TALLY_STRIDE == 0,
-               "a panel is whole registers");
+static_assert(TALLY_PARTS > 0 && TALLY_PANEL % TALLY_STRIDE == 0,
+              "a panel is whole registers");
 
 INLINE size_t tally_panels_offset(tally_panels m, size_t i, size_t j)
 {

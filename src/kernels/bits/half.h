@@ -6,7 +6,6 @@
 #define TALLY_KERNELS_BITS_HALF_H
 
 #include <math.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

@@ -34,10 +34,10 @@ enum {
     L1_BYTES = 20 << 10 /* working set that stays in the L1 cache */
 };
 
-_Static_assert(TALLY_PANEL % TALLY_LANES == 0, "a panel is whole registers");
-_Static_assert(TILE > 0 && TILE <= TILE_MOST && NARROW_TILE <= TILE_MOST &&
-                   NEIGHBOURS <= TILE_MOST && LINE_TILE <= TILE_MOST,
-               "every tile fits the accumulators");
+static_assert(TALLY_PANEL % TALLY_LANES == 0, "a panel is whole registers");
+static_assert(TILE > 0 && TILE <= TILE_MOST && NARROW_TILE <= TILE_MOST &&
+                  NEIGHBOURS <= TILE_MOST && LINE_TILE <= TILE_MOST,
+              "every tile fits the accumulators");
 
 /* The accumulators: `count` positions or weights with `wide` registers each, for `outs`
  * outputs.  The loops are specialized for every tile shape in use. */

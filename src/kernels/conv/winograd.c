@@ -37,9 +37,9 @@ enum {
     STACK = PLANES * PLANE,
 };
 
-_Static_assert(PANEL % TALLY_LANES == 0, "a panel is whole registers");
-_Static_assert(TILES % ROWS == 0 && PANEL % GRADIENT_ROWS == 0,
-               "the rows in registers divide the tiles and a panel");
+static_assert(PANEL % TALLY_LANES == 0, "a panel is whole registers");
+static_assert(TILES % ROWS == 0 && PANEL % GRADIENT_ROWS == 0,
+              "the rows in registers divide the tiles and a panel");
 
 static const tile_layout in_stack = {
     {POINTS, (size_t)POINTS *PLANE, PLANE},

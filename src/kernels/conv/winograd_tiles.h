@@ -104,7 +104,7 @@ INLINE void transform_tile(void (*by)(const tally_lanes *, tally_lanes *), size_
                            tally_real *tile)
 {
     for (size_t k = 0; k < p.channels; k += TALLY_LANES) {
-        _Alignas(64) tally_real patch[PLANES * TALLY_LANES];
+        alignas(64) tally_real patch[PLANES * TALLY_LANES];
 
         UNROLLED
         for (size_t i = 0; i < side; i++)
@@ -121,7 +121,7 @@ INLINE void output_tile(images p, origin s, tile_layout l, const tally_real *til
                         const tally_real *bias, tally_real *y)
 {
     for (size_t k = 0; k < p.channels; k += TALLY_LANES) {
-        _Alignas(64) tally_real sum[OUTS * OUTS * TALLY_LANES];
+        alignas(64) tally_real sum[OUTS * OUTS * TALLY_LANES];
         tally_lanes b = bias ? load(bias + k) : (tally_lanes){0};
 
         on_both_sides(by_at, tile + channel_at(l, k), l.points, sum, packed(OUTS));

@@ -15,7 +15,6 @@
 
 #include <math.h>
 #include <pthread.h>
-#include <stdbool.h>
 #include <sys/resource.h>
 
 /* OpenBLAS has no header for these, and some of its builds do not export them. */

@@ -3,8 +3,6 @@
 #ifndef TALLY_KERNELS_GEMM_BLAS_THREADS_H
 #define TALLY_KERNELS_GEMM_BLAS_THREADS_H
 
-#include <stdbool.h>
-
 /* From now on Tally's calls do without OpenBLAS's own threads, which would spin against ours. */
 void blas_threads_disable(void);
 

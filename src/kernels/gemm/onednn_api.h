@@ -7,7 +7,6 @@
 #define TALLY_KERNELS_GEMM_ONEDNN_API_H
 
 #include <oneapi/dnnl/dnnl.h>
-#include <stdbool.h>
 
 /* A memory descriptor; its owner destroys it. */
 #if DNNL_VERSION_MAJOR < 3

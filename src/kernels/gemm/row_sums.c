@@ -30,11 +30,11 @@ enum {
     MAX_DEPTH = BLOCK_VALUES / STRIP /* rows of b at a time */
 };
 
-_Static_assert(MAX_DEPTH > 0 && MAX_DEPTH * STRIP <= BLOCK_VALUES,
-               "each row of a block holds at least one strip");
-_Static_assert(BLOCK_VALUES <= UINT16_MAX, "an offset in a block has 16 bits");
-_Static_assert(STRIP % LINE == 0 && MAX_DEPTH % TALLY_LANES == 0,
-               "strips are whole cache lines, and lists of terms whole vectors");
+static_assert(MAX_DEPTH > 0 && MAX_DEPTH * STRIP <= BLOCK_VALUES,
+              "each row of a block holds at least one strip");
+static_assert(BLOCK_VALUES <= UINT16_MAX, "an offset in a block has 16 bits");
+static_assert(STRIP % LINE == 0 && MAX_DEPTH % TALLY_LANES == 0,
+              "strips are whole cache lines, and lists of terms whole vectors");
 
 /* The nonzero values in a part of a row of a, and the rows of b that they multiply. */
 typedef struct terms {

@@ -33,7 +33,7 @@ enum {
     DEEP = 2048,                  /* columns of both at a time */
 };
 
-_Static_assert(WIDE % LANES == 0 && BLOCK % TALL == 0, "the sums are whole tiles");
+static_assert(WIDE % LANES == 0 && BLOCK % TALL == 0, "the sums are whole tiles");
 
 /* The buffers of one thread. */
 typedef struct workspace {

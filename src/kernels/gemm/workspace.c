@@ -4,7 +4,6 @@
 
 #include "tally/layout.h"
 
-#include <stdalign.h>
 #include <stdatomic.h>
 
 typedef struct workspace {
@@ -17,7 +16,7 @@ typedef struct workspace {
 static _Atomic(workspace *) workspaces;
 
 /* A thread first tries the buffer that it had last, which is still in its caches. */
-static _Thread_local workspace *previous;
+static thread_local workspace *previous;
 
 static bool take(workspace *w, size_t bytes)
 {

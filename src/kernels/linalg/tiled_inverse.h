@@ -3,7 +3,6 @@
 #ifndef TALLY_KERNELS_LINALG_TILED_INVERSE_H
 #define TALLY_KERNELS_LINALG_TILED_INVERSE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* Replaces a (n x n, of which the lower triangle is read) by its whole inverse, with the same

@@ -3,8 +3,6 @@
 #ifndef TALLY_KERNELS_MACHINE_AFFINITY_H
 #define TALLY_KERNELS_MACHINE_AFFINITY_H
 
-#include <stdbool.h>
-
 /* Whether OMP_PLACES or a similar variable asks OpenMP to bind threads. */
 bool tally_openmp_binds(void);
 

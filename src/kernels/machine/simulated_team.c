@@ -29,7 +29,7 @@ static struct {
     double read_cost; /* seconds for a reading of the clock */
 } core;
 
-static _Thread_local struct {
+static thread_local struct {
     bool is_in_region, is_streaming;
     size_t next_task, stride; /* the stride is 0 where tasks come from the real queue */
     simulated_team_totals totals;

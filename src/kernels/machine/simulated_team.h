@@ -3,7 +3,6 @@
 #ifndef TALLY_KERNELS_MACHINE_SIMULATED_TEAM_H
 #define TALLY_KERNELS_MACHINE_SIMULATED_TEAM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* From now on, a thread of this process runs all parts of its parallel regions itself, and

@@ -6,9 +6,7 @@
 #ifndef TALLY_KERNELS_MACHINE_STEALING_H
 #define TALLY_KERNELS_MACHINE_STEALING_H
 
-#include <stdalign.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 /* worker: the private state of the thread that runs the task. */

@@ -15,7 +15,6 @@
 
 #include <float.h>
 #include <math.h>
-#include <stdbool.h>
 
 /* Magnitudes have the order of their bits, in which NaN comes last.  Unlike a maximum of
  * floats, that of integers vectorizes. */

@@ -7,7 +7,7 @@
 
 enum { TALLY_SIGN_VALUES = 32, TALLY_SIGN_VECTORS = TALLY_SIGN_VALUES / TALLY_LANES };
 
-_Static_assert(TALLY_SIGN_VALUES % TALLY_LANES == 0, "the values are whole registers");
+static_assert(TALLY_SIGN_VALUES % TALLY_LANES == 0, "the values are whole registers");
 
 /* One bit per lane, the lowest for the first: set where the comparison held. */
 INLINE uint64_t tally_sign_bits(const tally_lanes_mask held[TALLY_SIGN_VECTORS])

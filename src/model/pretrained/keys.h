@@ -6,7 +6,6 @@
 #include "tally/status.h"
 
 #include <jansson.h>
-#include <stdbool.h>
 
 enum { TALLY_KEY_SIZE_MOST = 1 << 24 };
 

@@ -10,7 +10,6 @@
 #include "optim/optimizer/wolfe.h"
 
 #include <math.h>
-#include <stdbool.h>
 
 enum { MAX_EVALUATIONS = 25 }; /* beyond the first */
 

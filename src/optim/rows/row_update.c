@@ -47,7 +47,7 @@ static tally_status update_range(const void *context, size_t first, size_t end)
     const tally_state *state = &u->rule.state;
     const size_t width = u->set->width, step = tally_max(TILE / width, 1);
     const bool gathers = step > 1;
-    _Alignas(64) tally_real tile[SLOTS_MAX + 1][TILE];
+    alignas(64) tally_real tile[SLOTS_MAX + 1][TILE];
     tally_real *whole[SLOTS_MAX + 1] = {[SLOTS_MAX] = u->table};
     void *at[SLOTS_MAX + 1] = {0};
 

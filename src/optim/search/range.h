@@ -13,7 +13,6 @@
 
 #include "tally/status.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

@@ -3,7 +3,6 @@
 #ifndef TALLY_PARALLEL_CODEC_SUMMARY_H
 #define TALLY_PARALLEL_CODEC_SUMMARY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 typedef struct codec_summary {

@@ -302,7 +302,7 @@ static tally_status average_block(const gather_bucket *p, block b, tally_real *r
 {
     const int ranks = peers_of(p->x)->size;
     const tally_real n = (tally_real)ranks;
-    _Alignas(64) tally_real sum[MAX_BLOCK], row[MAX_BLOCK];
+    alignas(64) tally_real sum[MAX_BLOCK], row[MAX_BLOCK];
 
     TALLY_TRY(read_row(p, b, 0, row));
     tally_vector_scale(n, row, b.part.count, sum);
@@ -369,7 +369,7 @@ static tally_status answer_block(gather_bucket *p, block b)
     const gather_state *o = p->x->inner;
     const tally_piece piece = piece_of(p, b.part);
     const size_t offset = tally_codec_bound(p->back_codec, b.before);
-    _Alignas(64) tally_real workspace[MAX_BLOCK];
+    alignas(64) tally_real workspace[MAX_BLOCK];
     tally_real *result = o->block ? workspace : o->result;
     tally_real *memory =
         o->owner && p->back_codec != &o->plain ? o->owner + piece.first : NULL;

@@ -9,7 +9,7 @@
 
 enum { BLOCK = 32 }; /* words */
 
-typedef __typeof__(tally_random_run) random_run;
+typedef typeof(tally_random_run) random_run;
 random_run tally_random_run_avx2, tally_random_run_avx512;
 
 void vote_coins_toss(vote_coins coins, tally_span words, const uint64_t *mask,

@@ -6,7 +6,7 @@
 #include "parallel/plugin/instance.h"
 
 /* An argument of the running decode, for which the public signature has no parameter. */
-static _Thread_local int current_sender = -1;
+static thread_local int current_sender = -1;
 
 tally_status plugin_decode_from(int sender, tally_codec *k, tally_piece piece,
                                 const void *bytes, size_t size, tally_real *v)

@@ -12,7 +12,6 @@
 #include "tally/status.h"
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 /* Serializes a non-empty object and appends the checksum.  The caller owns *text. */

@@ -5,7 +5,6 @@
 
 #include "comm/network.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* The environment variable with the numeric fields of a supervision, in their order. */

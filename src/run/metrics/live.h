@@ -5,7 +5,6 @@
 #ifndef TALLY_RUN_METRICS_LIVE_H
 #define TALLY_RUN_METRICS_LIVE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 

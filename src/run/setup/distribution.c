@@ -230,7 +230,7 @@ tally_status run_regroup(tally_run *run, const int *group_of_rank)
     tally_nodes *order;
 
     TALLY_TRY(tally_nodes_open(&order, group_of_rank, run->comm->size));
-    TALLY_SCOPED __attribute__((unused)) tally_slot *slots = run->mix.slots;
+    [[maybe_unused]] TALLY_SCOPED tally_slot *slots = run->mix.slots;
 
     run->mix.slots = NULL;
     tally_exchange_close(&run->exchange);

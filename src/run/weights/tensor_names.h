@@ -3,7 +3,6 @@
 #ifndef TALLY_RUN_WEIGHTS_TENSOR_NAMES_H
 #define TALLY_RUN_WEIGHTS_TENSOR_NAMES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* The length of its module's name, "features.3"; 0: it names none. */

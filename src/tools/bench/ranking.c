@@ -143,8 +143,8 @@ static tally_status fill(const bench_runner *r, const bench_row *row,
     return bench_row_summarize(row);
 }
 
-_Static_assert((int)BENCH_STRATEGIES_MOST <= REPORT_RUNS_MOST,
-               "only --output has more rows than strategies");
+static_assert((int)BENCH_STRATEGIES_MOST <= REPORT_RUNS_MOST,
+              "only --output has more rows than strategies");
 
 tally_status bench_rank(const bench_runner *r, json_t *result)
 {

@@ -5,8 +5,6 @@
 
 #include "tools/console/sizes.h"
 
-#include <stdbool.h>
-
 enum { BENCH_MAX_WARMUPS = 1000, BENCH_MAX_REPEATS = 10000 };
 
 typedef struct bench_sweep {

@@ -3,7 +3,6 @@
 #ifndef TALLY_CLI_DATA_DEFAULTS_H
 #define TALLY_CLI_DATA_DEFAULTS_H
 
-#include <stdbool.h>
 #include <stdio.h>
 
 /* Whether the help calls the default of the option with this stored name derived. */

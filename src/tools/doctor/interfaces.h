@@ -3,7 +3,6 @@
 #ifndef TALLY_TOOLS_DOCTOR_INTERFACES_H
 #define TALLY_TOOLS_DOCTOR_INTERFACES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { DOCTOR_MAX_INTERFACES = 8 };

@@ -42,7 +42,7 @@ static switch_paths paths;
 static switch_queue queue;
 static volatile sig_atomic_t table_changed = 1;
 
-static _Noreturn void fail(const char *what, const char *object)
+[[noreturn]] static void fail(const char *what, const char *object)
 {
     fprintf(stderr, "tally-switch: cannot %s %s: %s\n", what, object, strerror(errno));
     exit(1);
@@ -130,7 +130,7 @@ static int64_t age_of(struct msghdr *message, int64_t wall_time)
 static bool receive_frames(int wire)
 {
     static unsigned char bytes[BATCH][MAX_FRAME];
-    static _Alignas(
+    static alignas(
         struct cmsghdr) char stamps[BATCH][CMSG_SPACE(sizeof(struct timespec))];
     struct iovec parts[BATCH];
     struct mmsghdr messages[BATCH];

@@ -4,7 +4,6 @@
 #ifndef TALLY_TOOLS_SWITCH_PATHS_H
 #define TALLY_TOOLS_SWITCH_PATHS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>

@@ -2,7 +2,6 @@
 
 #include "tools/switch/queue.h"
 
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -12,17 +12,17 @@ enum { MAX_REJECTED = 8, MAX_REJECTED_AT_END = 2 };
 
 /* At the start of the window; then the sums of each rank, the weights, the buffers. */
 typedef struct state {
-    _Alignas(64) uint64_t next;              /* ticket */
-    _Alignas(64) uint64_t done;              /* tickets, in no order */
-    _Alignas(64) uint64_t rejected_in_a_row; /* non-finite gradients */
-    _Alignas(64) uint64_t refused;           /* since the start or resume */
-    _Alignas(64) uint32_t stop;
+    alignas(64) uint64_t next;              /* ticket */
+    alignas(64) uint64_t done;              /* tickets, in no order */
+    alignas(64) uint64_t rejected_in_a_row; /* non-finite gradients */
+    alignas(64) uint64_t refused;           /* since the start or resume */
+    alignas(64) uint32_t stop;
     uint32_t has_diverged; /* set together with stop */
 } state;
 
 /* A rank's score since the start.  Only that rank writes it. */
 typedef struct sums {
-    _Alignas(64) double loss_sum;
+    alignas(64) double loss_sum;
     uint64_t correct, count;
 } sums;
 

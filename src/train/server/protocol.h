@@ -56,8 +56,8 @@ enum { /* numbers of the channels exchange and control */
        TAG_TO_ITSELF /* added to a number of the exchange channel */
 };
 
-_Static_assert(TAG_TO_ITSELF + TAG_BUFFERS_REPLIED <= SERVER_CONTROL_LAST_TAG,
-               "too few tags");
+static_assert(TAG_TO_ITSELF + TAG_BUFFERS_REPLIED <= SERVER_CONTROL_LAST_TAG,
+              "too few tags");
 
 /* The bytes of the exchange channel are reported as sent.  What a rank that is both
  * server and worker passes to itself therefore goes by the control channel. */

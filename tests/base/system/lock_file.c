@@ -34,12 +34,12 @@ typedef enum rename_kind {
 
 static lock_support support;
 static rename_kind renaming;
-static _Thread_local const char *host = "n1";
+static thread_local const char *host = "n1";
 static bool really_sleeps;
 static atomic_int sleeps;
 static char folder[] = "/tmp/tally-lock-XXXXXX", path[64], fresh[64];
 static tally_lock_request request = {path, TALLY_LOCK_TIMEOUT};
-static _Thread_local tally_lock_owner owner;
+static thread_local tally_lock_owner owner;
 
 static void append(const char *to, const char *text)
 {

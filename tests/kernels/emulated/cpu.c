@@ -2,7 +2,6 @@
  * set that TEST_CPU names.  TALLY_ISA cannot do that: it leaves the matrix multiplications
  * and convolutions at the CPU's full width. */
 
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -31,7 +31,7 @@ typedef struct job {
     traffic total; /* of the phase that counts; simulated ranks run one at a time */
 } job;
 
-static _Thread_local traffic *counter;
+static thread_local traffic *counter;
 
 /* NOLINTBEGIN(clang-diagnostic-reserved-identifier): the linker's names */
 void __real_comm_usage_count(tally_comm *c, comm_message m);

@@ -97,7 +97,7 @@ static int expect_neutral(const char *method, const char *option, const char *va
 /* The judge is a round trip, and not what the compressor declares. */
 static bool is_lossless(const char *spec)
 {
-    static _Alignas(8) char message[64 * VALUES];
+    static alignas(8) char message[64 * VALUES];
     static tally_real sent[VALUES], received[VALUES];
     const tally_piece piece = {0, 0, VALUES};
     tally_codec k = {0};

@@ -3,7 +3,6 @@
 #ifndef TALLY_CLI_LAUNCH_MONITOR_PROCESSES_H
 #define TALLY_CLI_LAUNCH_MONITOR_PROCESSES_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 /* The process that passes signals on to the ranks: this one, or the first below it that catches

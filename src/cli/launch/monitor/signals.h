@@ -6,8 +6,6 @@
 #ifndef TALLY_CLI_LAUNCH_MONITOR_SIGNALS_H
 #define TALLY_CLI_LAUNCH_MONITOR_SIGNALS_H
 
-#include <stdbool.h>
-
 /* Catches those four and SIGUSR2, and ignores SIGPIPE. */
 void signals_catch(void);
 

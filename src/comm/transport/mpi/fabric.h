@@ -3,7 +3,6 @@
 #ifndef TALLY_COMM_TRANSPORT_MPI_FABRIC_H
 #define TALLY_COMM_TRANSPORT_MPI_FABRIC_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Whether this host has a device for InfiniBand, RoCE, iWARP, Omni-Path, EFA, Slingshot or

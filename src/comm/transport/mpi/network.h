@@ -5,8 +5,6 @@
 
 #include "tally/status.h"
 
-#include <stdbool.h>
-
 /* The variable with this host's address on the selected interface, for PyTorch's MASTER_ADDR. */
 #define TALLY_INTERFACE_ADDRESS "TALLY_INTERFACE_ADDRESS"
 

@@ -3,8 +3,6 @@
 #ifndef TALLY_COMM_TRANSPORT_MPI_RANK_CHILD_H
 #define TALLY_COMM_TRANSPORT_MPI_RANK_CHILD_H
 
-#include <stdbool.h>
-
 /* Tells the children of this process that it has started MPI. */
 void rank_child_mark_taken(void);
 

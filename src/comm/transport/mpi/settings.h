@@ -7,7 +7,6 @@
 #ifndef TALLY_COMM_TRANSPORT_MPI_SETTINGS_H
 #define TALLY_COMM_TRANSPORT_MPI_SETTINGS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* Reads a parameter.  Returns false, with value "", if it is not set. */

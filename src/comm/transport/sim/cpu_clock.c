@@ -15,7 +15,7 @@
 #include <math.h>
 
 /* Per thread, not per rank: the trainer of a distributed optimizer has a thread of its own. */
-static _Thread_local double last_reading;
+static thread_local double last_reading;
 
 double sim_cpu_lap(double read_cost)
 {

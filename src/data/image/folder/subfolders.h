@@ -5,8 +5,6 @@
 
 #include "tally/status.h"
 
-#include <stdbool.h>
-
 /* A zeroed struct is empty. */
 typedef struct tally_subfolders {
     char **name; /* owned, with its strings; sorted */

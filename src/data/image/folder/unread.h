@@ -5,8 +5,6 @@
 
 #include "data/messages/name_list.h"
 
-#include <stdbool.h>
-
 /* Whether there is an image at any depth, outside hidden folders. */
 bool tally_folder_has_image(const char *path);
 

@@ -3,8 +3,6 @@
 #ifndef TALLY_DATA_IMAGE_SHARDS_PROBE_H
 #define TALLY_DATA_IMAGE_SHARDS_PROBE_H
 
-#include <stdbool.h>
-
 /* The extensions of its shards, for tally_parts_find; NULL: it has none.  needs_labels: a table
  * counts only with a column of labels, since it may be meant for its texts. */
 const char *tally_image_shards_probe(const char *path, bool needs_labels);

@@ -6,7 +6,6 @@
 #include "tally/status.h"
 
 #include <jansson.h>
-#include <stdbool.h>
 
 /* A zeroed struct is an empty index. */
 typedef struct tally_column_names {

@@ -39,13 +39,13 @@ typedef struct buffers {
     float scratch[TALLY_PACK_SCRATCH];
 } buffers;
 
-_Static_assert(sizeof(buffers) <= 2 << 20, "one huge page");
-_Static_assert(BLOCK_WORDS / 4 * TALLY_STRASSEN_SUMS <=
-                   (TALLY_BLOCK_ROWS - STRASSEN_BLOCK_ROWS) * TALLY_ROW,
-               "the sums of b fit");
-_Static_assert(TALLY_PACKED_COLUMNS % TALLY_QUANTIZED_BLOCK == 0 &&
-                   TALLY_WORDS % TALLY_QUANTIZED_BLOCK == 0,
-               "a block of b starts at a quantized block");
+static_assert(sizeof(buffers) <= 2 << 20, "one huge page");
+static_assert(BLOCK_WORDS / 4 * TALLY_STRASSEN_SUMS <=
+                  (TALLY_BLOCK_ROWS - STRASSEN_BLOCK_ROWS) * TALLY_ROW,
+              "the sums of b fit");
+static_assert(TALLY_PACKED_COLUMNS % TALLY_QUANTIZED_BLOCK == 0 &&
+                  TALLY_WORDS % TALLY_QUANTIZED_BLOCK == 0,
+              "a block of b starts at a quantized block");
 
 typedef struct job {
     const tally_gemm *g;

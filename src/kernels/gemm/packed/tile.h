@@ -22,10 +22,10 @@ enum { BYTES = 16, ROWS = 3, VECTORS = 4 };
 
 enum { WIDTH = BYTES / 4, COLUMNS = VECTORS * WIDTH, STEPS = 4 /* unrolled */ };
 
-_Static_assert(TALLY_PACKED_ROWS % ROWS == 0 && TALLY_PACKED_COLUMNS % COLUMNS == 0,
-               "tiles divide the packed blocks");
-_Static_assert(ROWS % 3 == 0, "a short tile has a third or two thirds of the rows");
-_Static_assert(TALLY_PANEL % WIDTH == 0, "a panel is whole registers");
+static_assert(TALLY_PACKED_ROWS % ROWS == 0 && TALLY_PACKED_COLUMNS % COLUMNS == 0,
+              "tiles divide the packed blocks");
+static_assert(ROWS % 3 == 0, "a short tile has a third or two thirds of the rows");
+static_assert(TALLY_PANEL % WIDTH == 0, "a panel is whole registers");
 
 typedef int32_t words __attribute__((vector_size(BYTES)));
 typedef float floats __attribute__((vector_size(BYTES)));

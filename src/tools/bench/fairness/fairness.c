@@ -55,8 +55,8 @@ static tally_status read_recipe(tally_comm *c, tally_run *run, void *context)
 {
     bench_recipe *r = context;
 
-    _Static_assert(sizeof r->values == SHARED * sizeof *r->values,
-                   "a value for each option");
+    static_assert(sizeof r->values == SHARED * sizeof *r->values,
+                  "a value for each option");
     TALLY_TRY(bench_candidate_open_run(r->source, c, 0, NULL, run));
     tally_config options = *run->options;
     tally_status status = TALLY_OK;

@@ -39,8 +39,8 @@ static const struct preset {
     {default_server,                "strategy", "async", false},
 };
 
-_Static_assert(sizeof presets / sizeof *presets + 2 <= BENCH_METHODS_MAX,
-               "the presets, gather and the given method");
+static_assert(sizeof presets / sizeof *presets + 2 <= BENCH_METHODS_MAX,
+              "the presets, gather and the given method");
 
 bool bench_methods_share(const char *name)
 {

@@ -5,7 +5,6 @@
 
 #include "tools/report/text.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum {

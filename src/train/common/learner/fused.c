@@ -53,7 +53,7 @@ tally_status fused_each_block(const tally_rule *r, tally_span s, fused_work *wor
 static tally_status apply_scaled(const void *context, tally_span s)
 {
     const scaled_update *u = context;
-    _Alignas(64) tally_real block[BLOCK];
+    alignas(64) tally_real block[BLOCK];
     tally_real *g = block;
 
     assert(s.count <= BLOCK);

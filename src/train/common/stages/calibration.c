@@ -20,7 +20,7 @@
 
 enum { CANDIDATES = 64, PER_OCTAVE = 4, UNIT = 9 * PER_OCTAVE /* the candidate 1 */ };
 
-_Static_assert(CANDIDATES % TALLY_LANES == 0, "the candidates fill whole registers");
+static_assert(CANDIDATES % TALLY_LANES == 0, "the candidates fill whole registers");
 
 typedef struct fit {
     size_t classes;

@@ -16,7 +16,7 @@
 /* A random word gives four rounding offsets of 16 bits. */
 enum { BLOCK = 128, WORDS = BLOCK / 4 };
 
-_Static_assert(BLOCK % TALLY_LANES == 0, "the bytes of a block are whole vectors");
+static_assert(BLOCK % TALLY_LANES == 0, "the bytes of a block are whole vectors");
 
 typedef float float_lanes __attribute__((vector_size(4 * TALLY_LANES)));
 typedef int32_t int_lanes __attribute__((vector_size(4 * TALLY_LANES)));

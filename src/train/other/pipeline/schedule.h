@@ -17,7 +17,6 @@
 #ifndef TALLY_TRAIN_OTHER_PIPELINE_SCHEDULE_H
 #define TALLY_TRAIN_OTHER_PIPELINE_SCHEDULE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 typedef struct pipeline_schedule {

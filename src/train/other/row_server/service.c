@@ -17,8 +17,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-_Static_assert(ROW_UPDATE_TAG + ROW_LINK_KINDS <= ROW_UPDATE_LAST_TAG + 1,
-               "too few tags");
+static_assert(ROW_UPDATE_TAG + ROW_LINK_KINDS <= ROW_UPDATE_LAST_TAG + 1,
+              "too few tags");
 
 /* ---- the server ---- */
 

@@ -67,7 +67,7 @@ static double slope_at(double x)
 
 static tally_status ask(tally_comm *c, void *context)
 {
-    static _Thread_local tally_real w[D], g[D], product[D];
+    static thread_local tally_real w[D], g[D], product[D];
     pull of = {c->rank};
     tally_objective f = {.ops = &ops, .inner = &of};
     tally_samples s = {.count = (size_t)c->rank + 1, .weight = 1.0 / SAMPLES};
