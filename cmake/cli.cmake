@@ -41,7 +41,6 @@ if(TALLY_QUICK_BUILD)
 elseif(precompile)
   target_precompile_headers(tally_cli_objects PRIVATE ${libc_headers})
 endif()
-tally_embed_scripts(src/cli/sync/remote.c TALLY_SYNC_SCRIPTS)
 target_link_libraries(tally_cli PRIVATE tally_cli_objects)
 target_link_options(tally_cli PRIVATE LINKER:--build-id=sha1) # src/base/system/build.c reads it
 set_target_properties(tally_cli PROPERTIES OUTPUT_NAME tally)

@@ -15,14 +15,13 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define INCLUDE_TEXT(symbol, file)                                                     \
-    ".global " symbol "\n.hidden " symbol "\n" symbol                                  \
-    ":\n.incbin \"" TALLY_SYNC_SCRIPTS "/" file "\"\n.byte 0\n"
-__asm__(".pushsection .rodata\n" INCLUDE_TEXT("sync_host_script", "host.sh")
-            INCLUDE_TEXT("sync_requirements_script",
-                         "requirements.py") ".popsection\n");
-
-extern const char sync_host_script[];
+static const unsigned char host_script[] = {
+#embed "host.sh" suffix(, 0)
+};
+static const unsigned char requirements_script[] = {
+#embed "requirements.py" suffix(, 0)
+};
+const char *const sync_requirements_script = (const char *)requirements_script;
 
 enum { TICK_MS = 100 };
 
@@ -205,7 +204,7 @@ tally_status sync_ask(const sync_record *job, const char *host,
     tally_strbuf_add_text(&script, " cache=" SYNC_CACHES);
     sync_quote(&script, job ? record_text(job, "cache") : sync_cache_name(name));
     tally_strbuf_add_text(&script, "\n");
-    tally_strbuf_add_text(&script, sync_host_script);
+    tally_strbuf_add_text(&script, (const char *)host_script);
     tally_strbuf_add_text(&script, "{");
     tally_strbuf_add_text(&script, tally_strbuf_text(calls).at);
     tally_strbuf_add_text(&script, "\nreply done yes; exit; } </dev/null\n");

@@ -9,7 +9,7 @@
 /* The folder of the caches, as an expression of sh; the name of the cache follows. */
 #define SYNC_CACHES "\"${XDG_CACHE_HOME:-$HOME/.cache}\"/tally/sync/"
 
-extern const char sync_requirements_script[];
+extern const char *const sync_requirements_script;
 
 void sync_say(const char *format, ...) TALLY_PRINTF(1, 2);
 

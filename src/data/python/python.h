@@ -21,7 +21,7 @@ typedef struct tally_script {
 /* scripts.c */
 extern const tally_script tally_script_chat, tally_script_arrow, tally_script_card,
     tally_script_delta, tally_script_hub, tally_script_plugin;
-extern const char tally_python_main[];
+extern const char *const tally_python_main;
 
 /* A zeroed struct is closed. */
 typedef struct tally_python {
