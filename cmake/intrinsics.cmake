@@ -4,7 +4,7 @@
 # undeclared, add the name of its header to one of the two patterns.
 
 if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64
-    OR NOT "${CMAKE_C_COMPILER_ID} ${CMAKE_C_COMPILER_VERSION}" MATCHES "^(GNU 12|Clang 14)\\.")
+    OR NOT "${CMAKE_C_COMPILER_ID} ${CMAKE_C_COMPILER_VERSION}" MATCHES "^(GNU 16|Clang 22)\\.")
   return()
 endif()
 
