@@ -162,7 +162,7 @@ function(tally_test_options target)
     -Wno-cast-qual -Wno-double-promotion -Wno-missing-prototypes
     -Wno-write-strings $<$<C_COMPILER_ID:GNU>:-Wno-discarded-qualifiers>
     $<$<C_COMPILER_ID:Clang>:-Wno-incompatible-pointer-types-discards-qualifiers>
-    $<$<C_COMPILER_ID:Clang>:-Wno-missing-variable-declarations>
+    -Wno-missing-variable-declarations
     $<$<C_COMPILER_ID:Clang>:-Wno-gnu-zero-variadic-macro-arguments>)
 endfunction()
 
