@@ -3,7 +3,6 @@
 # tally_objects has the portable code.  In the others each exported name gets the set's
 # ending, by a header included first: tally_rule_adam is tally_rule_adam_avx2 there.
 
-include(CheckCCompilerFlag)
 set(packed src/kernels/gemm/packed)
 set(packed_sources ${packed}/pack.c ${packed}/dots.c ${packed}/float_tile.c ${packed}/int16_tile.c)
 list(REMOVE_ITEM sources ${packed}/strassen.c) # for AVX2 only
@@ -77,27 +76,21 @@ if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|AMD64|amd64)$" AND CMAKE_SIZEOF_VOID
   set_property(SOURCE ${octet_sources} APPEND PROPERTY COMPILE_OPTIONS
     "$<$<NOT:$<STREQUAL:$<TARGET_PROPERTY:NAME>,tally_objects>>:-mfma;-mf16c>")
   # VNNI multiplies and adds pairs of 16-bit integers in one instruction.
-  check_c_compiler_flag(-mavxvnni TALLY_HAS_VNNI)
-  if(TALLY_HAS_VNNI)
-    set(avxvnni ${avx2})
-    set(avx512vnni ${avx512})
-    foreach(isa avxvnni avx512vnni)
-      add_library(tally_${isa} OBJECT ${packed}/int16_tile.c)
-      target_compile_options(tally_${isa} PRIVATE ${${isa}} -m${isa}
-        -Dtally_int16_kernel=tally_int16_kernel_${isa})
-      list(APPEND isa_targets tally_${isa})
-    endforeach()
-    set_property(SOURCE ${packed}/packed.c PROPERTY COMPILE_DEFINITIONS TALLY_VNNI_KERNELS)
-  endif()
+  set(avxvnni ${avx2})
+  set(avx512vnni ${avx512})
+  foreach(isa avxvnni avx512vnni)
+    add_library(tally_${isa} OBJECT ${packed}/int16_tile.c)
+    target_compile_options(tally_${isa} PRIVATE ${${isa}} -m${isa}
+      -Dtally_int16_kernel=tally_int16_kernel_${isa})
+    list(APPEND isa_targets tally_${isa})
+  endforeach()
+  set_property(SOURCE ${packed}/packed.c PROPERTY COMPILE_DEFINITIONS TALLY_VNNI_KERNELS)
   # Some processors with AVX-512 have products of two numbers of half the width.
-  check_c_compiler_flag(-mavx512bf16 TALLY_HAS_AVX512BF16)
-  if(TALLY_HAS_AVX512BF16)
-    add_library(tally_avx512bf16 OBJECT src/kernels/conv/direct_bf16.c)
-    target_compile_options(tally_avx512bf16 PRIVATE ${avx512} -mavx512bf16
-      -Dtally_direct_bf16=tally_direct_bf16_native)
-    list(APPEND isa_targets tally_avx512bf16)
-    set_property(SOURCE src/kernels/conv/conv.c PROPERTY COMPILE_DEFINITIONS TALLY_BF16_LOOPS)
-  endif()
+  add_library(tally_avx512bf16 OBJECT src/kernels/conv/direct_bf16.c)
+  target_compile_options(tally_avx512bf16 PRIVATE ${avx512} -mavx512bf16
+    -Dtally_direct_bf16=tally_direct_bf16_native)
+  list(APPEND isa_targets tally_avx512bf16)
+  set_property(SOURCE src/kernels/conv/conv.c PROPERTY COMPILE_DEFINITIONS TALLY_BF16_LOOPS)
 
   if(EXISTS /proc/cpuinfo)
     file(STRINGS /proc/cpuinfo host_has_avx2 REGEX avx2 LIMIT_COUNT 1)

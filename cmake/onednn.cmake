@@ -13,16 +13,13 @@ mark_as_advanced(ONEDNN_INCLUDE ONEDNN_LIBRARY)
 set(version "")
 if(ONEDNN_INCLUDE AND ONEDNN_LIBRARY)
   foreach(part MAJOR MINOR PATCH)
-    file(STRINGS ${ONEDNN_INCLUDE}/oneapi/dnnl/dnnl_version.h line
-      REGEX "define DNNL_VERSION_${part} ")
-    string(REGEX REPLACE ".* " "" number "${line}")
-    list(APPEND version ${number})
+    file(STRINGS ${ONEDNN_INCLUDE}/oneapi/dnnl/dnnl_version.h line REGEX "define DNNL_VERSION_${part} +([0-9]+)")
+    list(APPEND version ${CMAKE_MATCH_1})
   endforeach()
   string(REPLACE ";" "." version "${version}")
   # Tally can limit only OpenMP's threads; with others each of its threads would use all cores.
-  file(STRINGS ${ONEDNN_INCLUDE}/oneapi/dnnl/dnnl_config.h runtime
-    REGEX "^#define DNNL_CPU_RUNTIME ")
-  string(REGEX REPLACE ".*DNNL_RUNTIME_" "" runtime "${runtime}")
+  file(STRINGS ${ONEDNN_INCLUDE}/oneapi/dnnl/dnnl_config.h line REGEX "^#define DNNL_CPU_RUNTIME +DNNL_RUNTIME_(.*)")
+  set(runtime "${CMAKE_MATCH_1}")
 endif()
 
 if(version MATCHES "^[23]\\." AND NOT runtime MATCHES "^(OMP|SEQ)")
