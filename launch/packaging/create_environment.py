@@ -1,6 +1,7 @@
 """create_environment.py PREFIX SPEC...: installs conda-forge packages with py-rattler, for systems without conda."""
 
 import asyncio
+import os
 import sys
 
 import rattler
@@ -12,3 +13,4 @@ async def create(prefix: str, specs: list[str]) -> None:
 
 
 asyncio.run(create(sys.argv[1], sys.argv[2:]))
+os._exit(0)  # py-rattler's threads can abort the process while Python shuts down
