@@ -24,6 +24,8 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
+      - name: Install GCC and CMake, since Debian's are too old
+        run: launch/environment --tools >>"$GITHUB_PATH"
       - name: Check, build and test the release
         run: |
           git config --global --add safe.directory "$GITHUB_WORKSPACE"

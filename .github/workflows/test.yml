@@ -36,6 +36,7 @@ jobs:
     env:
       LC_ALL: C.UTF-8
       CCACHE_MAXSIZE: 1G
+      CCACHE_COMPILERCHECK: "%compiler% --version" # the default is its file's time, which is new in each job
     steps:
       - name: Install git and Python
         run: |
@@ -44,6 +45,8 @@ jobs:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0
+      - name: Install GCC and CMake, since Debian's are too old
+        run: launch/environment --tools >>"$GITHUB_PATH"
       - name: Cache compiled objects and the results of clang-tidy
         uses: actions/cache@v4
         with:
