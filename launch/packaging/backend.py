@@ -1,4 +1,4 @@
-"""The build backend of pyproject.toml: scikit-build-core, or launch/wheel where the system lacks Tally's libraries.
+"""The build backend of pyproject.toml: scikit-build-core, or launch/wheel where the system lacks a compiler or library.
 
 Either way the wheel contains its libraries, because `tally launch --sync` copies it to hosts that have none of them.
 """
@@ -23,10 +23,13 @@ __all__ = ["build_sdist", "build_wheel", "get_requires_for_build_sdist", "get_re
 
 def _missing() -> list[str]:
     """The tools, or else the pkg-config modules, that this system lacks."""
-    tools = [tool for tool in (os.environ.get("CC", "cc").split()[0], "pkg-config") if not shutil.which(tool)]
+    if subprocess.call(["launch/setup", "--check-compiler"]):
+        return ["GCC 16 or Clang 22"]
+    if not shutil.which("pkg-config"):
+        return ["pkg-config"]
     modules = re.findall(r"([\w.>=-]+):\S+-dev", pathlib.Path("cmake/libraries.cmake").read_text(encoding="utf-8"))
     names = [module.replace(">=", " >= ") for module in [*modules, "lapacke"]]
-    return tools or [name for name in names if subprocess.call(["pkg-config", "--exists", name])]
+    return [name for name in names if subprocess.call(["pkg-config", "--exists", name])]
 
 
 def _has_own_toolchain() -> bool:
@@ -50,7 +53,8 @@ def _build_with_conda(wheel_directory: str, missing: list[str]) -> str:
                            stdout=subprocess.PIPE, text=True, check=False)
     if built.returncode:
         packages = subprocess.check_output(["launch/setup", "--list"], text=True).split()
-        sys.exit("Building with conda-forge's packages failed: see above.  On Debian the system's will do:\n"
+        sys.exit("Building with conda-forge's packages failed: see above.\n"
+                 "With GCC 16 or Clang 22 as cc or in CC, Debian's libraries will do:\n"
                  f"    sudo apt-get install {' '.join(packages)}")
     return pathlib.Path(built.stdout.strip()).name
 

@@ -91,7 +91,8 @@ fi
 for tier in "" --quick; do
     prints 0 "$tier" "^quick/release: 1/1 first passed" "^2 passed, 0 failed, 0 skipped$"
     [[ $(grep -m 1 '^==' out) == *style* ]] || fail "style is not first: $(cat out)"
-    [[ $(grep ^setup out) == "setup --test-packages criterion tools" ]] || fail "quick installs more: $(cat out)"
+    [[ $(grep ^setup out) == "$(printf 'setup --test-packages %s\n' criterion tools)" ]] ||
+        fail "quick installs more: $(cat out)"
 done
 prints 0 --ci "^setup --test-packages browser$" "^ci/release: 1/1 second passed" "^3 passed, 0 failed, 0 skipped$"
 prints 0 "--quick good" "^1 passed, 0 failed, 0 skipped$"
