@@ -225,7 +225,7 @@ if(MPI_C_FOUND)
   set(launcher_path ${PROJECT_BINARY_DIR}/launcher/path)
   add_executable(mpirun_wrapper ${tests_dir}/support/mpirun.c)
   target_compile_definitions(mpirun_wrapper PRIVATE _GNU_SOURCE LAUNCHER="${MPIEXEC_EXECUTABLE}")
-  set_target_properties(mpirun_wrapper PROPERTIES OUTPUT_NAME ${launcher_name}
+  set_target_properties(mpirun_wrapper PROPERTIES C_STANDARD 23 OUTPUT_NAME ${launcher_name}
     RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/launcher)
   file(MAKE_DIRECTORY ${launcher_path})
   file(CREATE_LINK ${mpiexec} ${launcher_path}/mpirun SYMBOLIC)
