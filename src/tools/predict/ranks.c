@@ -9,6 +9,7 @@
 #include "base/scalar.h"
 #include "comm/tags.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -56,6 +57,7 @@ tally_status predict_ranks_flush(predict_ranks *r)
     r->writer->output.n = 0;
     if (r->comm->rank == 0) return predict_writer_write(r->writer, text.at, text.n);
     if (!r->spool) TALLY_TRY(open_spool(r));
+    assert(r->spool);
     r->bytes += text.n;
     return fwrite(text.at, 1, text.n, r->spool) == text.n && fflush(r->spool) == 0
                ? TALLY_OK
@@ -65,19 +67,18 @@ tally_status predict_ranks_flush(predict_ranks *r)
 /* Rank 0 asks for each message, so that they do not pile up there.  A short one is the last. */
 static tally_status send_output(predict_ranks *r, char *buffer)
 {
-    if (r->spool) rewind(r->spool);
+    if (r->spool && fseek(r->spool, 0, SEEK_SET) != 0) return fail_spool();
     for (size_t n = MESSAGE_BYTES; n == MESSAGE_BYTES; r->bytes -= n) {
         tally_request request = {0};
 
         n = tally_min((size_t)r->bytes, MESSAGE_BYTES);
-        if (n && fread(buffer, 1, n, r->spool) != n) return fail_spool();
+        if (r->spool && fread(buffer, 1, n, r->spool) != n) return fail_spool();
         TALLY_TRY(tally_irecv(r->comm, 0, PREDICT_TAG, buffer, 0, &request));
         TALLY_TRY(tally_wait(r->comm, &request, NULL));
         TALLY_TRY(tally_isend(r->comm, 0, PREDICT_TAG, buffer, n, &request));
         TALLY_TRY(tally_wait(r->comm, &request, NULL));
     }
-    if (r->spool) rewind(r->spool);
-    return TALLY_OK;
+    return r->spool && fseek(r->spool, 0, SEEK_SET) != 0 ? fail_spool() : TALLY_OK;
 }
 
 static tally_status receive_output(const predict_ranks *r, int from, char *buffer)

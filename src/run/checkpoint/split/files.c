@@ -72,8 +72,8 @@ static tally_status hash_file(FILE *file, const char *path, uint64_t *hash)
 
     if (!state) return TALLY_FAIL(MEMORY, "no memory to read %s", path);
     XXH3_64bits_reset(state);
-    for (size_t n; (n = fread(block, 1, BLOCK_BYTES, file)) > 0;)
-        XXH3_64bits_update(state, block, n);
+    while (!feof(file) && !ferror(file))
+        XXH3_64bits_update(state, block, fread(block, 1, BLOCK_BYTES, file));
     *hash = XXH3_64bits_digest(state);
     XXH3_freeState(state);
     return ferror(file) ? TALLY_FAIL(FILE, "cannot read %s: %s", path, strerror(errno))
