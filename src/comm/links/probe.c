@@ -315,7 +315,7 @@ tally_status link_probe_ping_pong(link_probe *p, size_t bytes, double *one_way)
  * so the rank sleeps until the echo has arrived. */
 static tally_status time_echoes(link_probe *p, size_t bytes, double *seconds)
 {
-    double one_way;
+    double one_way = 0;
 
     TALLY_TRY(link_probe_ping_pong(p, bytes, &one_way));
     const double pause = fmin(4 * one_way + 200e-6, 0.9);
@@ -339,7 +339,7 @@ static tally_status time_echoes(link_probe *p, size_t bytes, double *seconds)
 
 tally_status link_probe_tcp_cost(link_probe *p, tally_tcp_cost *cost)
 {
-    double small, large;
+    double small = 0, large = 0;
 
     TALLY_TRY(time_echoes(p, SHORT_BYTES, &small));
     TALLY_TRY(time_echoes(p, EAGER_BYTES, &large));

@@ -37,6 +37,7 @@ static void write_lines(const char *name, void (*write)(FILE *, int), const char
 {
     FILE *file = fopen(scratch_path(name), "w");
 
+    cr_assert(file != NULL);
     for (int i = 1; i <= ROWS; i++)
         if (i == 8000)
             fputs(odd, file);

@@ -43,6 +43,7 @@ static pid_t next_process(DIR *processes)
     return 0;
 }
 
+/* NOLINTBEGIN(clang-analyzer-unix.Malloc): it does not know that TALLY_SCOPED frees */
 static bool is_running_child(pid_t pid, pid_t parent)
 {
     TALLY_SCOPED char *number = find_record(pid, "status", '\n', "PPid:");
@@ -125,3 +126,5 @@ bool processes_is_blocked(pid_t pid)
     if (processes) closedir(processes);
     return !has_child;
 }
+
+/* NOLINTEND(clang-analyzer-unix.Malloc) */

@@ -6,7 +6,6 @@
 
 #include "comm/transport/mpi/rank_child.h"
 
-#include "base/allocation.h"
 #include "comm/transport/mpi/launcher.h"
 
 #include <fcntl.h>
@@ -55,13 +54,14 @@ static FILE *open_in_proc(pid_t pid, const char *name)
 static uint64_t identity_of(pid_t pid)
 {
     FILE *file = open_in_proc(pid, "environ");
-    TALLY_SCOPED char *entry = NULL;
+    char *entry = NULL;
     size_t capacity = 0;
     uint64_t sum = 0;
 
     if (!file) return 0;
     while (getdelim(&entry, &capacity, '\0', file) > 0)
         sum += hash_entry(entry);
+    free(entry);
     fclose(file);
     return sum;
 }

@@ -307,7 +307,7 @@ static tally_status read_file(node_reader *r, const char *path, bool has_parts)
         r->in->has_split_column =
             graph_find_named_split(o->split, &file->dialect, &(graph_split_columns){0});
     for (bool found;;) {
-        int32_t label;
+        int32_t label = TALLY_NO_LABEL;
         int8_t split;
 
         TALLY_TRY(tally_csv_reader_next(&csv, &found));

@@ -19,6 +19,7 @@
 #include "kernels/machine/isa.h"
 #include "kernels/vector/dot.h"
 
+#include <assert.h>
 #include <float.h>
 #include <math.h>
 #include <stdlib.h>
@@ -131,6 +132,7 @@ tally_status probe_lanczos_open(probe_lanczos *l, tally_surface *s, probe_matrix
     if (steps > n) steps = n;
     *l = (probe_lanczos){0};
     TALLY_TRY(allocate(l, s, steps));
+    assert(l->basis);
     memcpy(l->basis, start, n * sizeof *start);
     normalize(l->basis, n, sqrt(tally_dot(start, start, n)));
     for (size_t j = 0; j < steps && !breakdown; j++)

@@ -86,6 +86,7 @@ Test(probed, buffers_and_masks_are_unchanged)
     char how[512];
     FILE *file = fopen(path, "w");
 
+    cr_assert(file != NULL);
     fputs("dense out=8\nbatch_norm\nrelu\ndropout rate=0.2\ndense out=10\n", file);
     fclose(file);
     snprintf(how, sizeof how, "steps=8 model=file:path=%s", path);
