@@ -152,7 +152,7 @@ static bool write_real(cursor *c, const char *p, const char *end, long power,
         *to++ = (char)(i >= 0 && i < n ? digit[i] : '0');
     }
     c->from = next;
-    c->to = has_exponent ? to + sprintf(to, "e%ld", power) : to;
+    c->to = has_exponent ? to + snprintf(to, sizeof "e-301", "e%ld", power) : to;
     return true;
 }
 
