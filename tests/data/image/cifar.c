@@ -22,6 +22,7 @@ static void write_records(const char *name, size_t labels, unsigned n, unsigned 
 {
     FILE *file = fopen(scratch_path(name), "wb");
 
+    cr_assert(file != NULL);
     for (unsigned i = 0; i < n; i++) {
         for (size_t k = 0; k < labels; k++)
             fputc((int)((i + from) % 10 + 5 * (unsigned)k), file);

@@ -229,7 +229,8 @@ static int spoil(const char *path, const struct stat *facts, int kind, struct FT
     (void)at;
     if (kind != FTW_F) return 0;
     FILE *file = fopen(path, "r+b");
-    fseek(file, facts->st_size / 3, SEEK_SET);
+
+    cr_assert(file && fseek(file, facts->st_size / 3, SEEK_SET) == 0);
     fputc(0x5a, file);
     return fclose(file);
 }
