@@ -85,7 +85,9 @@ void rounds_adapt_to_signs(recipe *r)
 {
     static const double max_rate = 0.01, share_per_step = 0.0125;
     const tally_config *c = r->settings->resolved;
-    const double rate = share_per_step * c->rate * recipe_number(r, "mix.every");
+    /* The learning rate of an inner Signum is already reduced for signs. */
+    const double inner = r->has[CAP_sign_updates] ? c->rate / SIGN_SHARE : c->rate;
+    const double rate = share_per_step * inner * recipe_number(r, "mix.every");
     const bool has_derived_rate =
         r->settings->mode == PLAN_DERIVED && !plan_is_given(r->settings, "rate");
 

@@ -76,6 +76,7 @@ def unequal_shards_with_adam():
 def signs_of_rounds():
     for method in "--mix outer --exchange vote", "--strategy diloco --exchange vote", "--mix outer --aggregate majority":
         assert train(f"--data digits {method}")["test_accuracy"] > 0.8, method
+    assert train("--data digits --strategy vote --mix outer")["test_accuracy"] > 0.9
 
 
 def tokens():
