@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "data/json.h"
 #include "data/messages/advice.h"
+#include "parallel/exchange/exchange.h"
 #include "plan/request/names.h"
 
 #include <stdio.h>
@@ -46,6 +47,31 @@ bool changes_share_state(const tally_about *a, const tally_about *b)
            ((a->slots && a->slots == b->slots) ||
             (tally_provides(a, NULL, "momentum_sgd") &&
              tally_provides(b, NULL, "momentum_sgd")));
+}
+
+static const tally_about *stored_member(const json_t *description, const char *option)
+{
+    return tally_spec_member(
+        tally_settings_family(option),
+        tally_json_text_at(json_object_get(description, "options"), option));
+}
+
+static bool returns_signs(const tally_about *exchange, const tally_about *aggregate)
+{
+    return (exchange &&
+            ((const tally_exchange_ops *)(const void *)exchange)->form == TALLY_BITS) ||
+           (aggregate && tally_provides(aggregate, NULL, "sign_aggregate"));
+}
+
+bool changes_outer_scale(const json_t *description, const tally_about *exchange,
+                         const tally_about *aggregate)
+{
+    const tally_about *mix = stored_member(description, "mix");
+
+    return mix && tally_options_find(mix, "rate") &&
+           returns_signs(exchange, aggregate) !=
+               returns_signs(stored_member(description, "exchange"),
+                             stored_member(description, "aggregate"));
 }
 
 /* ---- messages ---- */
@@ -304,6 +330,10 @@ option_changes changes_find(const settings *s, const json_t *description,
             updates_per_push(s->resolved->trainer) &&
         json_object_get(options, "trainer"))
         append(changes.reset, " ", "rule");
+    if (changes_outer_scale(description,
+                            tally_selection_option(&s->selection, "exchange")->member,
+                            tally_selection_option(&s->selection, "aggregate")->member))
+        append(changes.reset, " ", "outer");
     /* A server's progress has the optimizer's step count.  ADMM's variables follow the seed's order. */
     if ((tally_config_field_is_of("rule", changes.reset) &&
          tally_selection_has(&s->selection, "server_ranks")) ||

@@ -36,6 +36,11 @@ typedef struct option_changes {
 /* Whether the state of either optimizer means the same to the other.  They may be NULL. */
 bool changes_share_state(const tally_about *a, const tally_about *b);
 
+/* Whether rounds of local steps begin or cease to exchange signs, for which the outer optimizer needs another
+ * learning rate and new state.  exchange and aggregate: the members after the resume. */
+bool changes_outer_scale(const json_t *description, const tally_about *exchange,
+                         const tally_about *aggregate);
+
 /* Whether an option has another member or any other key than in the description. */
 bool changes_has(const settings *s, const json_t *description, const char *option);
 

@@ -270,13 +270,17 @@ tally_status method_change(const resumed_request *r, const char *folder)
         changes(&w, "rule") &&
         (needs_other_rate(&w) ||
          !changes_share_state(old_member(&w, "rule"), new_member(&w, "rule")));
-    const bool strategy = w.strategy != NULL, other_rate = needs_other_rate(&w);
+    const bool strategy = w.strategy != NULL, other_rate = needs_other_rate(&w),
+               other_outer_rate =
+                   changes_outer_scale(r->description, new_member(&w, "exchange"),
+                                       new_member(&w, "aggregate"));
     /* clang-format off */
     const outdated all[] = {
         {strategy, "trainer consistency mix outer groups exchange", "codec rule rate clip bucket"},
         {changes(&w, "trainer"), "trainer consistency", "exchange codec mix outer rule rate"},
         {changes(&w, "consistency"), "consistency", "rule rate"},
         {changes(&w, "mix"), "mix outer", "groups rule rate"},
+        {other_outer_rate, "", "mix outer"},
         {changes(&w, "exchange"), "exchange", "codec bucket"},
         {changes(&w, "exchange") && !can_compress(new_member(&w, "exchange")), "codec", ""},
         {codec || changes(&w, "aggregate"), "", "exchange bucket"},
@@ -294,8 +298,8 @@ tally_status method_change(const resumed_request *r, const char *folder)
     };
     /* clang-format on */
 
-    if (keeps_strategy && (codec || optimizer) && !changes(&w, "trainer") &&
-        !changes(&w, "mix"))
+    if (keeps_strategy && (codec || optimizer || other_outer_rate) &&
+        !changes(&w, "trainer") && !changes(&w, "mix"))
         TALLY_TRY(repeat_strategy(r, earlier));
     return forget_outdated(&w, all, sizeof all / sizeof *all);
 }

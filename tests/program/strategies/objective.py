@@ -79,6 +79,16 @@ def signs_of_rounds():
     assert train("--data digits --strategy vote --mix outer")["test_accuracy"] > 0.9
 
 
+def resumed_rounds():
+    """The outer learning rate and momentum for signs do not suit a mean, nor the reverse."""
+    for before, after in [("--mix outer --aggregate majority", "--aggregate mean"),
+                          ("--strategy diloco --exchange vote", "--exchange allreduce"),
+                          ("--strategy diloco", "--exchange vote")]:
+        shutil.rmtree("rounds", ignore_errors=True)
+        train(f"--data digits {before} --steps 16 --output rounds")
+        assert train(f"--resume rounds {after} --steps 200")["test_loss"] < 0.8, (before, after)
+
+
 def tokens():
     Path("texts.jsonl").write_text("".join(json.dumps({"prompt": "q", "completion": "ab" * 12 if i % 4 == 0 else "ac"}) + "\n" for i in range(32)))
     flags = f"--data texts.jsonl --data.vocabulary 259 --test-data texts.jsonl --model transformer:layers=1,heads=1,width=8,block=32 {SGD} --steps 8 --warmup 0"
@@ -165,6 +175,6 @@ def resuming():
     assert train("--resume copy --steps 12")["final_model_xxh3"] == expected
 
 
-for check in (class_weights, unequal_shards, unequal_shards_with_adam, signs_of_rounds, tokens, batch_statistics,
-              batch_statistics_of_stages, warnings, resuming):
+for check in (class_weights, unequal_shards, unequal_shards_with_adam, signs_of_rounds, resumed_rounds, tokens,
+              batch_statistics, batch_statistics_of_stages, warnings, resuming):
     check()
