@@ -43,6 +43,17 @@ cmp out alone.csv || fail "other predictions through a script that chooses a ran
 # shellcheck disable=SC2016
 launch bash -c 'test -z "$OMPI_FILE_LOCATION" || { "$0" eval run --comm mpi && exec "$0" predict run --data digits -o last.csv; }' "$TALLY"
 [ ! -e last.csv ] || cmp last.csv alone.csv || fail "other predictions after MPI has ended"
+# That also holds once another rank has exited.
+cat >late.sh <<'END'
+"$TALLY" eval run --comm mpi || exit
+if [ "$OMPI_COMM_WORLD_RANK" = 0 ]; then echo $$ >first.pid && exit; fi
+until [ -s first.pid ] && [ ! -e "/proc/$(cat first.pid)" ]; do sleep 0.05; done
+exec "$TALLY" predict run --data digits -o late.csv
+END
+if [ -e last.csv ]; then
+    launch bash late.sh
+    cmp late.csv alone.csv || fail "other predictions after another rank has exited"
+fi
 launch "$TALLY" export run -o first.onnx
 cmp first.onnx alone.onnx || fail "another export"
 [ "$(grep -c exported err)" = 1 ] || fail "several ranks have exported: $(<err)"

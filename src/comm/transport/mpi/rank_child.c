@@ -68,10 +68,12 @@ static uint64_t identity_of(pid_t pid)
 
 /* ---- ranks that have started MPI ---- */
 
-/* A file that tells a script's later commands, in a folder that Open MPI removes after the job. */
+/* A file that tells a script's later commands, in a folder that Open MPI removes after the job.
+ * OMPI_FILE_LOCATION itself goes when the first rank exits. */
 static bool find_marker(char *path)
 {
-    const char *folder = getenv("OMPI_FILE_LOCATION");
+    const char *folder =
+        getenv("OMPI_FILE_LOCATION") ? getenv("PMIX_SERVER_TMPDIR") : NULL;
 
     return folder && snprintf(path, PATH_MAX, "%s/tally-rank-%llx", folder,
                               (unsigned long long)own_identity()) < PATH_MAX;
