@@ -17,9 +17,6 @@ set(isa_sources ${packed_sources} src/kernels/conv/direct.c src/kernels/conv/dir
   src/optim/optimizer/two_moments.c src/optim/optimizer/bounds.c src/optim/optimizer/signs.c src/optim/optimizer/multiplicative.c
   src/optim/optimizer/quasi_newton.c src/optim/optimizer/dense.c src/train/admm/loops.c src/train/common/stages/quantizer_kernels.c
   src/kernels/random/random_run.c src/parallel/codec/coins.c src/parallel/codec/pack.c)
-# GCC otherwise keeps a loop with a conditional division scalar.  The values are the same, and Clang has this default.
-set_property(SOURCE src/optim/optimizer/multiplicative.c src/optim/optimizer/onebit_adam.c
-  PROPERTY COMPILE_OPTIONS -fno-trapping-math)
 set(isa_names tally_activation_forward tally_activation_backward sign_feedback_words
   tally_pack_table tally_dots tally_float_kernel tally_int16_kernel
   tally_direct_loops tally_direct_bf16 tally_winograd_loops tally_winograd_wide tally_csr_table

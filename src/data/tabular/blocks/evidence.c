@@ -51,7 +51,7 @@ static bool is_rising(const double *x, size_t n)
     for (size_t i = 0; i < n; i++) {
         if (isnan(x[i])) continue;
         if (x[i] < last) return false;
-        ties += !(x[i] > last);
+        ties += x[i] <= last;
         last = x[i];
     }
     return ties <= (last > 0x1p24 ? n / 100 : 0);

@@ -69,7 +69,7 @@ static bool walk(double *state, size_t player, int action)
 static bool act(const tally_environment *e, tally_chance *chance, const double *action,
                 double *state, double *earned)
 {
-    size_t first = tally_chance_uniform(chance) < 0.5 ? 0 : 1;
+    size_t first = tally_chance_uniform(chance) >= 0.5;
 
     (void)e;
     earned[0] = earned[1] = 0;
