@@ -3,6 +3,7 @@
 import datetime
 import decimal
 import io
+import itertools
 import json
 import os
 import re
@@ -362,6 +363,19 @@ def check_single_rows(rng):
     records = frame[:2].to_dict("records")
     del records[0]["x"]
     np.testing.assert_array_equal(model.predict(records), model.predict(pd.DataFrame(records)))
+
+
+def check_plain_numbers(_):
+    """Lists of floats or of integers are converted at once, and give the file that other lists of numbers give."""
+    def written(cells):
+        _columns.write(file := io.BytesIO(), ["x"], [_columns.convert("x", cells)], len(cells))
+        return file.getvalue()
+
+    subclass = {float: type("Real", (float,), {}), int: type("Integer", (int,), {})}
+    values = [0.0, -0.0, 0.1, np.nan, np.inf, None, 1, -2 ** 63, 2 ** 53 + 1, 2 ** 63, True, "1"]
+    for cells in itertools.product(values, repeat=2):
+        others = [subclass[type(x)](x) if type(x) in subclass else x for x in cells]
+        assert written(list(cells)) == written(others), cells
 
 
 def check_stored_encodings(_):

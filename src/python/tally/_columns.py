@@ -97,7 +97,13 @@ def _from_numpy(x: np.ndarray, is_null: np.ndarray | None = None) -> Column:
         return _from_distinct(distinct.tolist(), codes if is_null is None else np.where(is_null, -1, codes))
     if kind not in "OUST":
         raise TypeError(f"it has dtype {x.dtype}; expected real numbers, text, dates or categories")
-    cells = x.tolist()
+    classes = set(map(type, cells := x.tolist()))
+    with suppress(OverflowError):  # plain numbers: the result of _from_distinct, without a call for each value
+        if classes == {int}:
+            return _from_numpy(x.astype(np.int64))
+        if classes <= {float, np.float64, type(None)} and not (is_nan := np.isnan(reals := x.astype("f8"))).all():
+            reals[reals == 0], reals[is_nan] = reals[reals == 0][:1], 0  # 0.0 and -0.0 are one category
+            return _from_numpy(reals, is_nan if is_nan.any() else None)
     try:
         index = {cell: i for i, cell in enumerate(dict.fromkeys(cells))}
     except TypeError:  # lists and dicts
@@ -219,7 +225,7 @@ def _from_polars(x: Any) -> Column:
 def convert(name: object, x: Any) -> Column:
     """`x` is a vector of one of the packages, or a sequence."""
     def is_of(package: str, *names: str) -> bool:
-        return package in sys.modules and isinstance(x, tuple(getattr(sys.modules[package], n) for n in names))
+        return type(x) is not np.ndarray and any(isinstance(x, getattr(sys.modules.get(package), n, ())) for n in names)
 
     try:
         if is_of("pyarrow", "Array", "ChunkedArray"):

@@ -24,6 +24,13 @@ def keys(table: Any) -> list[Any] | None:
     return None if names is None else list(names)
 
 
+def numeric_columns(table: Any, keys: list[Any]) -> dict[Any, np.ndarray]:
+    """The plain numbers of a pandas DataFrame with distinct keys, without the cost of a Series for each column."""
+    blocks = getattr(getattr(table, "_mgr", None), "blocks", ()) if len(set(keys)) == len(keys) else ()
+    return {keys[k]: column for block in blocks if type(block.values) is np.ndarray and block.dtype.kind in "biuf"
+            for k, column in zip(block.mgr_locs.as_array.tolist(), block.values)}
+
+
 def column_name(key: object) -> str:
     """A name that the header of a CSV file preserves."""
     name = " ".join(unicodedata.normalize("NFC", str(key)).split())
