@@ -9,8 +9,12 @@ expect 1 "expected the hosts of a rack" cluster up 4 --racks 2
 expect 1 "is not a bandwidth" cluster up 4 --racks 2,10
 expect 1 "cannot be combined" cluster up 2 --racks 1,1gbit --latency 1ms
 
-# TCP's CPU time is measured, and a prediction for other links takes it.
-net=$(cluster with 2 none -n 2 "$TALLY" bench net --rounds 1 --sizes 8,64KiB --json | grep '^{' | nested sim)
+# TCP's CPU time is measured, and a prediction for other links takes it.  On a loaded machine, a short message
+# may seem to cost more than a long one, and bench net then rightly gives no value.
+for _ in {1..10}; do
+    net=$(cluster with 2 none -n 2 "$TALLY" bench net --rounds 1 --sizes 8,64KiB --json | grep '^{' | nested sim)
+    [[ $net != *tcp_byte=* ]] || break
+done
 [[ $net == *tcp_message=*tcp_byte=* ]] || fail "no cost of TCP: $net"
 "$TALLY" bench predict --parameters 1M --hosts 2 --net "$net" --link 25gbit,25us,tcp >"$work/out" || fail "--net $net"
 awk -v byte="${net##*tcp_byte=}" '$1 == "transport:" { ok = $3 > 0.99e9 * byte && $3 < 1.01e9 * byte } END { exit !ok }' \
