@@ -9,7 +9,7 @@ from typing import Any
 import study
 
 JOB = "--model resnet:depth=8 --epochs 4 --threads 1 --link 1gbit,50us --comm.clock cpu" + study.size("", " --data.limit 64")
-HOSTS = study.size("4,16,64", "4")
+HOSTS = study.size("16,64", "4")
 METHODS = "allreduce,qsgd:norm=inf,name=4 bits,vote,async"
 CONDITIONS = {"steady": "", "jitter": "--attack straggler:ranks=all,factor=10,chance=0.1"}
 FIGURES = ("final-time-hosts", "final-accuracy-hosts")
