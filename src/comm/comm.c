@@ -114,23 +114,20 @@ tally_status tally_isend_pieces(tally_comm *c, int to, int tag, const void *p, s
                                 size_t piece, tally_request *r)
 {
     assert(!r->active && to >= 0 && to < c->size);
-    tally_progress_enter(c);
+    TALLY_SCOPED_PROGRESS(c);
     *r = request_for(c, to, tag, n, piece);
-    tally_status status = start_send(c, p, r);
-    if (!status) count_sent(c, to, tag, n, false);
-    tally_progress_leave(c);
-    return status;
+    TALLY_TRY(start_send(c, p, r));
+    count_sent(c, to, tag, n, false);
+    return TALLY_OK;
 }
 
 tally_status tally_irecv_pieces(tally_comm *c, int from, int tag, void *p, size_t most,
                                 size_t piece, tally_request *r)
 {
     assert(!r->active && from >= TALLY_ANY && from < c->size && tag >= 0);
-    tally_progress_enter(c);
+    TALLY_SCOPED_PROGRESS(c);
     *r = request_for(c, from, tag, most, piece);
-    tally_status status = start_receive(c, p, r);
-    tally_progress_leave(c);
-    return status;
+    return start_receive(c, p, r);
 }
 
 tally_status tally_isend(tally_comm *c, int to, int tag, const void *p, size_t n,
@@ -159,16 +156,14 @@ static bool may_stall(const tally_comm *c)
 
 void tally_count_written(tally_comm *c, int to, int tag, size_t bytes)
 {
-    tally_progress_enter(c);
+    TALLY_SCOPED_PROGRESS(c);
     count_sent(c, to, tag, bytes, true);
-    tally_progress_leave(c);
 }
 
 void tally_count_read(tally_comm *c, int from, int tag, size_t bytes)
 {
-    tally_progress_enter(c);
+    TALLY_SCOPED_PROGRESS(c);
     count_received(c, from, tag, bytes, true);
-    tally_progress_leave(c);
 }
 
 tally_status tally_native_sum(tally_comm *c, int tag, tally_real *v, size_t n,
@@ -208,12 +203,11 @@ tally_status tally_test(tally_comm *c, tally_request *r, bool *done, tally_note 
     *done = true;
     if (!r->active) return TALLY_OK;
     if (!note) note = &mine;
-    tally_progress_enter(c);
+    TALLY_SCOPED_PROGRESS(c);
     time_call(c, -1);
     tally_status status = c->ops->test(c, r, done, note);
     time_call(c, 1);
     if (!status && *done) finish(c, r, note);
-    tally_progress_leave(c);
     TALLY_TRY(status);
     return TALLY_OK;
 }
@@ -285,7 +279,7 @@ tally_status tally_wait_some(tally_comm *c, tally_request *const *r, size_t n,
     *which = -1;
     if (!first_active(r, n)) return TALLY_OK;
     if (!note) note = &mine;
-    tally_progress_enter(c);
+    TALLY_SCOPED_PROGRESS(c);
     bool waits = deadline > 0; /* else it only looks */
     if (waits) watch_wait(c, r, n);
     if (!waits) time_call(c, -1);
@@ -295,7 +289,6 @@ tally_status tally_wait_some(tally_comm *c, tally_request *const *r, size_t n,
     if (!waits) time_call(c, 1);
     if (waits) tally_tell_go_on(c);
     if (!status && *which >= 0) finish(c, r[*which], note);
-    tally_progress_leave(c);
     TALLY_TRY(status);
     return TALLY_OK;
 }
@@ -309,10 +302,9 @@ tally_status tally_wait(tally_comm *c, tally_request *r, tally_note *note)
 
 void tally_abandon(tally_comm *c, tally_request *r)
 {
-    tally_progress_enter(c);
+    TALLY_SCOPED_PROGRESS(c);
     if (r->active) c->ops->abandon(c, r);
     r->active = false;
-    tally_progress_leave(c);
 }
 
 /* ---- the rest ---- */
@@ -360,11 +352,10 @@ tally_status tally_share(tally_comm *c, size_t bytes, tally_window **w)
         return TALLY_FAIL(UNSUPPORTED,
                           "comm %s does not support shared memory between ranks",
                           c->ops->about.name);
-    tally_progress_enter(c);
+    TALLY_SCOPED_PROGRESS(c);
     tally_tell_wait(c, TALLY_ANY, TALLY_TAG(TALLY_CONTROL, TALLY_OWN_SHARE));
     tally_status status = c->ops->share(c, bytes, w);
     tally_tell_go_on(c);
-    tally_progress_leave(c);
     return status;
 }
 

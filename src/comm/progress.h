@@ -22,6 +22,16 @@ void tally_progress_part(tally_comm *sub);
 void tally_progress_enter(const tally_comm *c);
 void tally_progress_leave(const tally_comm *c);
 
+static inline void tally_progress_leave_at(const tally_comm *const *c)
+{
+    tally_progress_leave(*c);
+}
+
+/* Enters c, and leaves it on every return from the block. */
+#define TALLY_SCOPED_PROGRESS(c)                                                       \
+    __attribute__((cleanup(tally_progress_leave_at))) const tally_comm *entered = (c); \
+    tally_progress_enter(entered)
+
 /* Says that a task was started; and what went wrong in the thread, once.
  * Between enter and leave.  The thread wakes at the outermost leave, so never for a task
  * that is started and waited for within one pair. */

@@ -62,11 +62,8 @@ tally_status tally_task_open(tally_task *t)
 
     t->counted = true;
     c->waited_most += t->request_count;
-    tally_progress_enter(c); /* the progress thread reads the array that may move */
-    const tally_status status = reserve(c, c->waited_most);
-
-    tally_progress_leave(c);
-    return status;
+    TALLY_SCOPED_PROGRESS(c); /* the progress thread reads the array that may move */
+    return reserve(c, c->waited_most);
 }
 
 /* Room for the tasks on the list, of which some may never have been opened. */
@@ -110,18 +107,14 @@ static void see(tally_comm *c)
 
 double tally_busy(tally_comm *c)
 {
-    tally_progress_enter(c);
-    double busy = c->busy;
-    tally_progress_leave(c);
-    return busy;
+    TALLY_SCOPED_PROGRESS(c);
+    return c->busy;
 }
 
 double tally_blocked(tally_comm *c)
 {
-    tally_progress_enter(c);
-    double blocked = c->blocked;
-    tally_progress_leave(c);
-    return blocked;
+    TALLY_SCOPED_PROGRESS(c);
+    return c->blocked;
 }
 
 static tally_status go_on(tally_task *t)
@@ -151,8 +144,9 @@ static tally_status advance(tally_task *t)
     return TALLY_OK;
 }
 
-static tally_status start(tally_task *t)
+tally_status tally_task_start(tally_task *t)
 {
+    TALLY_SCOPED_PROGRESS(t->comm);
     tally_task **last = link_to(t);
 
     see(t->comm);
@@ -167,15 +161,6 @@ static tally_status start(tally_task *t)
     if (!t->done) tally_progress_wake(t->comm);
     if (t->done && t->comm->trace)
         tally_trace_ended(t->comm->trace, tally_now(t->comm));
-    return TALLY_OK;
-}
-
-tally_status tally_task_start(tally_task *t)
-{
-    tally_progress_enter(t->comm);
-    tally_status status = start(t);
-    tally_progress_leave(t->comm);
-    TALLY_TRY(status);
     return TALLY_OK;
 }
 
@@ -260,20 +245,12 @@ tally_status tally_task_advance(tally_comm *c)
     return TALLY_OK;
 }
 
-static tally_status poll(tally_comm *c)
+tally_status tally_poll(tally_comm *c)
 {
+    TALLY_SCOPED_PROGRESS(c);
     TALLY_TRY(tally_progress_status(c));
     if (!c->tasks && c->ops->poll) c->ops->poll(c);
     TALLY_TRY(tally_task_advance(c));
-    return TALLY_OK;
-}
-
-tally_status tally_poll(tally_comm *c)
-{
-    tally_progress_enter(c);
-    tally_status status = poll(c);
-    tally_progress_leave(c);
-    TALLY_TRY(status);
     return TALLY_OK;
 }
 
@@ -376,10 +353,9 @@ static tally_status wait_with_priority(tally_task *t)
 
 tally_status tally_task_wait(tally_task *t)
 {
-    tally_progress_enter(t->comm);
+    TALLY_SCOPED_PROGRESS(t->comm);
     tally_status status = wait_with_priority(t);
     tally_tell_go_on(t->comm);
-    tally_progress_leave(t->comm);
     TALLY_TRY(status);
     return TALLY_OK;
 }
@@ -389,12 +365,11 @@ void tally_task_drop(tally_task *t)
     tally_comm *c = t->comm;
 
     if (!c) return;
-    tally_progress_enter(c);
+    TALLY_SCOPED_PROGRESS(c);
     unlist(t);
     tally_trace_ended(c->trace, c->trace ? tally_now(c) : 0);
     if (t->counted) c->waited_most -= t->request_count;
     t->counted = false;
     for (size_t i = 0; i < t->request_count; i++)
         tally_abandon(c, &t->requests[i]);
-    tally_progress_leave(c);
 }

@@ -40,11 +40,10 @@ comm_bytes comm_bytes_of_setup(const tally_comm *c)
 
 static void replace(tally_comm *c, comm_usage *usage)
 {
-    tally_progress_enter(c);
+    TALLY_SCOPED_PROGRESS(c);
     if (usage) usage->references++;
     if (c->usage && --c->usage->references == 0) free(c->usage);
     c->usage = usage;
-    tally_progress_leave(c);
 }
 
 tally_status comm_usage_open(tally_comm *c)
@@ -98,10 +97,8 @@ comm_usage comm_usage_read(tally_comm *c)
 {
     if (!c->usage) return (comm_usage){0};
     comm_usage_switch(c, c->usage->activity);
-    tally_progress_enter(c);
-    const comm_usage copy = *c->usage;
-    tally_progress_leave(c);
-    return copy;
+    TALLY_SCOPED_PROGRESS(c);
+    return *c->usage;
 }
 
 /* ---- bytes ---- */

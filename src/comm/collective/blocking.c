@@ -115,12 +115,11 @@ tally_status tally_route_run(tally_comm *c, route r, int tag,
                           .tag = tag,
                           .amount = r.buffer.bytes /
                                     (is_tree || reduces ? 1 : (size_t)c->size)};
-    tally_progress_enter(c);
+    TALLY_SCOPED_PROGRESS(c);
     tally_status status = tally_task_start(&x.task);
 
     if (!status) status = tally_task_wait(&x.task);
     tally_task_drop(&x.task);
-    tally_progress_leave(c);
     return status;
 }
 
@@ -140,12 +139,9 @@ tally_status comm_broadcast(tally_comm *c, int root, void *p, size_t n)
 /* Under one lock, so that the progress thread is not woken. */
 static tally_status gather(tally_gather *g, const void *mine)
 {
-    tally_progress_enter(g->task.comm);
-    tally_status status = tally_gather_start(g, mine);
-
-    if (!status) status = tally_gather_wait(g);
-    tally_progress_leave(g->task.comm);
-    return status;
+    TALLY_SCOPED_PROGRESS(g->task.comm);
+    TALLY_TRY(tally_gather_start(g, mine));
+    return tally_gather_wait(g);
 }
 
 enum { MAX_DELTA_RECORD = 4096 }; /* bytes; larger records are data, and all differ */

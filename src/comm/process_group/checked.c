@@ -322,12 +322,11 @@ static tally_status run_or_refuse(tally_comm *c, tally_status refusal,
                                   const char *description)
 {
     if (c->size == 1) return refusal;
-    tally_progress_enter(c);
+    TALLY_SCOPED_PROGRESS(c);
     const tally_status status = refusal
                                     ? run(c, &barrier, NULL, 0, tally_error_sentence())
                                     : run(c, call, v, bytes, description);
 
-    tally_progress_leave(c);
     return status ? status : refusal;
 }
 

@@ -376,12 +376,9 @@ tally_status tally_merge_sum(tally_merge *m, double *v, size_t count)
 {
     if (count == 0) return TALLY_OK;
     begin(m, count * sizeof *v);
-    tally_progress_enter(m->task.comm);
-    tally_status status = tally_merge_start(m, v);
-
-    if (!status) status = tally_merge_wait(m, v);
-    tally_progress_leave(m->task.comm);
-    return status;
+    TALLY_SCOPED_PROGRESS(m->task.comm);
+    TALLY_TRY(tally_merge_start(m, v));
+    return tally_merge_wait(m, v);
 }
 
 typedef struct listener {

@@ -200,12 +200,9 @@ tally_transfer tally_fold_cost(const tally_network *net, size_t record)
 /* Under one lock, so that the progress thread is not woken. */
 static tally_status run(tally_record_fold *f, const void *mine)
 {
-    tally_progress_enter(f->task.comm);
-    tally_status status = tally_fold_start(f, mine);
-
-    if (!status) status = tally_fold_wait(f);
-    tally_progress_leave(f->task.comm);
-    return status;
+    TALLY_SCOPED_PROGRESS(f->task.comm);
+    TALLY_TRY(tally_fold_start(f, mine));
+    return tally_fold_wait(f);
 }
 
 tally_status tally_fold_record(tally_comm *c, void *record, size_t bytes,

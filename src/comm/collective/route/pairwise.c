@@ -235,13 +235,12 @@ tally_status pairwise_advance(pairwise *p, bool *receiving, bool *sending)
 void pairwise_drop(tally_task *task, pairwise *transfers, int count)
 {
     if (!task->comm) return;
-    tally_progress_enter(task->comm);
+    TALLY_SCOPED_PROGRESS(task->comm);
     for (int i = 0; i < count; i++) {
         transfers[i].task = task;
         if (transfers[i].window) dequeue(&transfers[i]);
     }
     tally_task_drop(task);
-    tally_progress_leave(task->comm);
 }
 
 /* ---- the plan ---- */

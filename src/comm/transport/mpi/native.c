@@ -37,9 +37,8 @@ static int call(const tally_comm *c, native_collective which, tally_real *v,
 tally_status tally_native_run(tally_comm *c, native_collective which, void *v,
                               void *out, int n)
 {
-    tally_progress_enter(c);
+    TALLY_SCOPED_PROGRESS(c);
     const int code = call(c, which, v, out, n);
 
-    tally_progress_leave(c);
     return code == MPI_SUCCESS ? TALLY_OK : mpi_failed(code, "MPI's collective");
 }
