@@ -142,18 +142,6 @@ static void *move(void *context)
 
 /* ---- start and end ---- */
 
-static int make_lock(pthread_mutex_t *lock)
-{
-    pthread_mutexattr_t kind;
-    int code = pthread_mutexattr_init(&kind);
-
-    if (code) return code;
-    pthread_mutexattr_settype(&kind, PTHREAD_MUTEX_RECURSIVE);
-    code = pthread_mutex_init(lock, &kind);
-    pthread_mutexattr_destroy(&kind);
-    return code;
-}
-
 tally_status tally_progress_open(tally_comm *c, double nap,
                                  tally_status (*advance)(tally_comm *c))
 {
@@ -164,15 +152,10 @@ tally_status tally_progress_open(tally_comm *c, double nap,
     p->nap.tv_nsec = (long)(1e9 * (nap - (double)p->nap.tv_sec));
     p->comms = c;
     p->advance = advance;
-    int code = make_lock(&p->lock);
-    if (!code) {
-        pthread_cond_init(&p->work, NULL);
-        code = tally_thread_start(&p->thread, NULL, move, p);
-        if (code) {
-            pthread_cond_destroy(&p->work);
-            pthread_mutex_destroy(&p->lock);
-        }
-    }
+    p->lock = (pthread_mutex_t)PTHREAD_RECURSIVE_MUTEX_INITIALIZER_NP;
+    p->work = (pthread_cond_t)PTHREAD_COND_INITIALIZER;
+    const int code = tally_thread_start(&p->thread, NULL, move, p);
+
     if (code) {
         free(p);
         return TALLY_FAIL(MEMORY, "cannot start a progress thread: %s", strerror(code));
