@@ -6,6 +6,7 @@
 
 #include "comm/comm.h"
 
+#include "base/allocation.h"
 #include "base/digits.h"
 #include "base/system/running_clock.h"
 #include "comm/job_ranks.h"
@@ -367,13 +368,11 @@ void tally_unshare(tally_comm *c, tally_window *w)
 tally_status tally_comm_explore(tally_comm *c)
 {
     if (c->topology) return TALLY_OK;
-    int *hosts = calloc((size_t)c->size, sizeof *hosts);
+    TALLY_SCOPED int *hosts = calloc((size_t)c->size, sizeof *hosts);
     if (!hosts) return TALLY_FAIL(MEMORY, "no memory for %d hosts", c->size);
     for (int r = 0; r < c->size && c->ops->host_of; r++)
         hosts[r] = c->ops->host_of(c, r);
-    tally_status status = tally_nodes_open(&c->topology, hosts, c->size);
-    free(hosts);
-    return status;
+    return tally_nodes_open(&c->topology, hosts, c->size);
 }
 
 double tally_now(tally_comm *c)

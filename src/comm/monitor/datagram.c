@@ -9,6 +9,7 @@
 
 #include "comm/monitor/datagram.h"
 
+#include "base/allocation.h"
 #include "base/system/interface.h"
 #include "comm/comm.h"
 
@@ -157,7 +158,7 @@ static tally_status share_settings(tally_datagrams *d, tally_comm *c)
     const char *interface = getenv(TALLY_INTERFACE);
     settings mine = {.address_count = (uint32_t)tally_udp_addresses(NULL, 0),
                      .has_interface = interface && interface[0]};
-    settings *all = calloc((size_t)c->size, sizeof *all);
+    TALLY_SCOPED settings *all = calloc((size_t)c->size, sizeof *all);
     tally_status status = tally_agree(
         c, all ? tally_port_range_parse(getenv(TALLY_UDP_PORTS), &mine.range)
                : TALLY_FAIL(MEMORY, "no memory for %d port ranges", c->size));
@@ -170,25 +171,21 @@ static tally_status share_settings(tally_datagrams *d, tally_comm *c)
         if (c->nodes > 1 && all[r].address_count > d->stride)
             d->stride = all[r].address_count;
     }
-    free(all);
     return status;
 }
 
 static tally_status share_addresses(tally_datagrams *d, tally_comm *c)
 {
     if (d->stride == 0) return TALLY_OK;
-    struct in6_addr *mine = calloc(d->stride, sizeof *mine);
+    TALLY_SCOPED struct in6_addr *mine = calloc(d->stride, sizeof *mine);
 
     d->addresses = calloc((size_t)c->size * d->stride, sizeof *d->addresses);
     if (mine) tally_udp_addresses(mine, d->stride);
-    tally_status status = tally_agree(
+    TALLY_TRY(tally_agree(
         c, mine && d->addresses
                ? TALLY_OK
-               : TALLY_FAIL(MEMORY, "no memory for %d hosts' addresses", c->nodes));
-    if (!status)
-        status = comm_gather_all(c, mine, d->stride * sizeof *mine, d->addresses);
-    free(mine);
-    return status;
+               : TALLY_FAIL(MEMORY, "no memory for %d hosts' addresses", c->nodes)));
+    return comm_gather_all(c, mine, d->stride * sizeof *mine, d->addresses);
 }
 
 tally_status tally_datagrams_open(tally_datagrams **made, tally_comm *c)

@@ -9,6 +9,7 @@
 
 #include "comm/monitor/reachability.h"
 
+#include "base/allocation.h"
 #include "base/scalar.h"
 #include "comm/comm.h"
 #include "comm/nodes.h"
@@ -93,14 +94,12 @@ static tally_status await_probes(probe *p)
 static tally_status open_probe(probe *p)
 {
     const tally_datagrams *d = p->channel;
-    int *host = calloc((size_t)d->size, sizeof *host);
+    TALLY_SCOPED int *host = tally_allocate((size_t)d->size, sizeof *host);
 
     if (!host) return TALLY_FAIL(MEMORY, "no memory for %d processes", d->size);
     for (int r = 0; r < d->size; r++)
         host[r] = d->peers[r].host;
-    tally_status status = tally_nodes_open(&p->hosts, host, d->size);
-    free(host);
-    TALLY_TRY(status);
+    TALLY_TRY(tally_nodes_open(&p->hosts, host, d->size));
     for (int h = 0; h < p->hosts->count; h++)
         p->missing += is_peer(p, h);
     p->received = calloc((size_t)p->hosts->count, sizeof *p->received);

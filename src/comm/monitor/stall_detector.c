@@ -110,8 +110,6 @@ struct stall_detector {
 
     /* Uptime advances only while heartbeats are on, since nobody can be heard otherwise. */
     _Atomic double uptime;
-    _Atomic double
-        *heard; /* owned: the uptime at each rank's last heartbeat; 0: none */
     double last_heartbeat;
     bool lacks_heartbeats; /* and has warned of that */
 
@@ -128,6 +126,7 @@ struct stall_detector {
     double cut_off_since; /* beyond a timeout; infinite: it is not */
     bool has_raised_stop, has_begun_abort;
     atomic_bool allows_abort;
+    _Atomic double heard[]; /* the uptime at each rank's last heartbeat; 0: none */
 };
 
 static void post(const stall_detector *d, int to, message_kind kind, uint32_t value)
@@ -741,25 +740,19 @@ bool stall_detector_allows_abort(const stall_detector *d)
 tally_status stall_detector_open(stall_detector **d,
                                  const stall_detector_config *config, double now)
 {
-    stall_detector *made = calloc(1, sizeof *made);
-    _Atomic double *heard = calloc((size_t)config->size, sizeof *heard);
+    stall_detector *made = *d =
+        calloc(1, sizeof *made + (size_t)config->size * sizeof *made->heard);
 
-    *d = NULL;
-    if (!made || !heard) {
-        free(made);
-        free((void *)(uintptr_t)heard);
+    if (!made)
         return TALLY_FAIL(MEMORY, "no memory for the heartbeats of %d ranks",
                           config->size);
-    }
     made->config = *config;
     made->active = made->progressed = now;
     made->cut_off_since = (double)INFINITY;
     made->uptime = 1;
-    made->heard = heard;
     made->last_heartbeat = made->next_timeout_alarm = -(double)INFINITY;
     for (int why = 0; why < PURPOSES; why++)
         made->reported[why] = -(double)INFINITY;
-    *d = made;
     return TALLY_OK;
 }
 
@@ -767,6 +760,5 @@ void stall_detector_close(stall_detector *d)
 {
     if (!d) return;
     tally_arena_free(&d->survey.memory);
-    free((void *)(uintptr_t)d->heard);
     free(d);
 }
