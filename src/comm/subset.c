@@ -23,7 +23,7 @@ bool subset_contains(const tally_comm *c, int ranks, int rank)
     return tally_nodes_position(c->topology, rank) < ranks;
 }
 
-static tally_status receive_asleep(tally_comm *c, int from, int tag, void *p, size_t n,
+tally_status subset_receive_asleep(tally_comm *c, int from, int tag, void *p, size_t n,
                                    double interval, subset_idle_work work)
 {
     const struct timespec pause = {.tv_nsec = (long)(1e9 * interval)};
@@ -44,12 +44,6 @@ static tally_status receive_asleep(tally_comm *c, int from, int tag, void *p, si
     return TALLY_OK;
 }
 
-tally_status subset_receive_asleep(tally_comm *c, int from, int tag, void *p, size_t n,
-                                   double interval)
-{
-    return receive_asleep(c, from, tag, p, n, interval, (subset_idle_work){0});
-}
-
 tally_status subset_share_status(tally_comm *c, int ranks, const bool *is_idle,
                                  tally_status status, subset_idle_work work)
 {
@@ -60,7 +54,8 @@ tally_status subset_share_status(tally_comm *c, int ranks, const bool *is_idle,
 
     if (status) snprintf(o.message, sizeof o.message, "%s", tally_error_sentence());
     if (is_idle ? is_idle[c->rank] : !subset_contains(c, ranks, c->rank))
-        TALLY_TRY(receive_asleep(c, 0, SUBSET_TAG, &o, sizeof o, poll_seconds, work));
+        TALLY_TRY(
+            subset_receive_asleep(c, 0, SUBSET_TAG, &o, sizeof o, poll_seconds, work));
     for (int r = 1; c->rank == 0 && r < c->size; r++)
         if (is_idle ? is_idle[r] : !subset_contains(c, ranks, r))
             TALLY_TRY(tally_send(c, r, SUBSET_TAG, &o, sizeof o));

@@ -63,5 +63,6 @@ void bench_print_transport(const tally_comm *c)
 
 tally_status bench_sleep_until_told(tally_comm *c, int from, void *p, size_t n)
 {
-    return subset_receive_asleep(c, from, BENCH_TAG, p, n, 200e-6);
+    return subset_receive_asleep(c, from, BENCH_TAG, p, n, 200e-6,
+                                 (subset_idle_work){0});
 }

@@ -416,13 +416,11 @@ static void keep_larger(void *left, const void *right)
 
 static void keep_smaller_of_pair(void *left, const void *right)
 {
-    uint64_t a[2], b[2];
+    uint64_t *a = left;
+    const uint64_t *b = right;
 
-    memcpy(a, left, sizeof a);
-    memcpy(b, right, sizeof b);
     for (size_t i = 0; i < 2; i++)
         if (b[i] < a[i]) a[i] = b[i];
-    memcpy(left, a, sizeof a);
 }
 
 tally_status tally_merge_record(tally_comm *c, void *value, size_t bytes,

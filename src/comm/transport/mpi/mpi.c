@@ -57,15 +57,15 @@ static MPI_Comm comm_of(const tally_comm *c)
     return s->comm;
 }
 
-static tally_status message_failed(int code, const char *verb, int peer, int tag)
+static tally_status message_failed(tally_request *r, int code)
 {
-    char text[MPI_MAX_ERROR_STRING] = "";
-    int length;
+    char what[64], who[24] = "any rank";
 
-    MPI_Error_string(code, text, &length);
-    if (peer == TALLY_ANY)
-        return TALLY_FAIL(NETWORK, "%s any rank (tag %d) failed: %s", verb, tag, text);
-    return TALLY_FAIL(NETWORK, "%s rank %d (tag %d) failed: %s", verb, peer, tag, text);
+    r->active = false;
+    if (r->peer != TALLY_ANY) snprintf(who, sizeof who, "rank %d", r->peer);
+    snprintf(what, sizeof what, "%s %s (tag %d)",
+             r->is_receive ? "receiving from" : "sending to", who, r->tag);
+    return mpi_failed(code, what);
 }
 
 /* ---- requests hold an MPI_Request ---- */
@@ -169,10 +169,7 @@ static tally_status post(tally_comm *c, tally_request *r)
     if (type != MPI_BYTE)
         MPI_Type_free(&type); /* MPI keeps it until the message is done */
     put(r, request);
-    if (code == MPI_SUCCESS) return TALLY_OK;
-    r->active = false;
-    return message_failed(code, r->is_receive ? "receiving from" : "sending to",
-                          r->peer, r->tag);
+    return code == MPI_SUCCESS ? TALLY_OK : message_failed(r, code);
 }
 
 /* r has the peer, the tag and the length. */
@@ -213,11 +210,7 @@ static tally_status finish(tally_request *r, MPI_Request left, int code,
 
     put(r, left);
     tally_polling_progress();
-    if (code != MPI_SUCCESS) {
-        r->active = false;
-        return message_failed(code, r->is_receive ? "receiving from" : "sending to",
-                              r->peer, r->tag);
-    }
+    if (code != MPI_SUCCESS) return message_failed(r, code);
     if (!r->is_receive) return TALLY_OK;
     count_bytes(status, &bytes);
     *note = (tally_note){status->MPI_SOURCE, status->MPI_TAG,
