@@ -172,24 +172,18 @@ static tally_status print_json(const job *j, const tally_run *run, const scores 
                                const tally_evaluation *v)
 {
     const tally_score *s = &of->plain;
-    double n = (double)s->count;
-    json_t *json = json_object();
-    int bad = 0;
+    const double n = (double)s->count, loss = s->loss_sum / n,
+                 accuracy = run->f->classifies ? (double)s->correct / n : (double)NAN,
+                 bits = tally_bits_per_byte(run, j->split, loss);
+    json_t *json = json_pack(
+        "{s:s, s:o, s:o, s:o, s:o, s:o, s:I, s:I, s:i}", "split",
+        cli_split_names[j->split], "accuracy", cli_json_number(accuracy), "auc",
+        cli_json_number(of->auc), "loss", cli_json_number(loss), "perplexity",
+        cli_json_number(isnan(bits) ? bits : exp(loss)), "bits_per_byte",
+        cli_json_number(bits), "samples", (json_int_t)s->count, "step",
+        (json_int_t)of->step, "ranks", run->comm->size);
 
-    bad |= json_object_set_new(json, "split", json_string(cli_split_names[j->split]));
-    double accuracy = run->f->classifies ? (double)s->correct / n : (double)NAN;
-    bad |= json_object_set_new(json, "accuracy", cli_json_number(accuracy));
-    bad |= json_object_set_new(json, "auc", cli_json_number(of->auc));
-    bad |= json_object_set_new(json, "loss", cli_json_number(s->loss_sum / n));
-    double bits = tally_bits_per_byte(run, j->split, s->loss_sum / n);
-    bad |= json_object_set_new(
-        json, "perplexity", cli_json_number(isnan(bits) ? bits : exp(s->loss_sum / n)));
-    bad |= json_object_set_new(json, "bits_per_byte", cli_json_number(bits));
-    bad |= json_object_set_new(json, "samples", json_integer((json_int_t)s->count));
-    bad |= json_object_set_new(json, "step", json_integer((json_int_t)of->step));
-    bad |= json_object_set_new(json, "ranks", json_integer(run->comm->size));
-    bad |= add_opposed(json, run, &of->opposed);
-    if (bad || cli_evaluation_json(json, v)) {
+    if (!json || add_opposed(json, run, &of->opposed) || cli_evaluation_json(json, v)) {
         json_decref(json);
         return TALLY_FAIL(MEMORY, "no memory for the score as JSON");
     }

@@ -5,6 +5,7 @@
  * metrics of that step, where `tally report` finds it. */
 
 #include "base/file.h"
+#include "base/system/directory.h"
 #include "comm/comm.h"
 #include "data/messages/advice.h"
 #include "run/config/config.h"
@@ -106,11 +107,9 @@ static void print(cli_table *t, const char *probe, const tally_finding *found)
 static tally_status keep(const char *folder, const char *probe, uint64_t step,
                          const tally_finding *found)
 {
-    char path[TALLY_PATH_MOST];
     bool exists;
 
-    TALLY_TRY(tally_path(path, "%s/metrics.jsonl", folder));
-    TALLY_TRY(tally_file_look(path, &exists, NULL));
+    TALLY_TRY(tally_directory_has(folder, "metrics.jsonl", &exists));
     if (!exists) return TALLY_OK;
     tally_status status = tally_probe_output_append(folder, probe, step, found);
     if (status != TALLY_BUSY) return status;

@@ -5,7 +5,9 @@
 
 #include "base/file.h"
 #include "base/spec/pairs.h"
+#include "base/system/directory.h"
 #include "base/text.h"
+#include "cli/launch/words.h"
 #include "data/messages/advice.h"
 #include "plan/plan.h"
 #include "plan/request/settings.h"
@@ -28,20 +30,14 @@ typedef struct arguments {
 /* A resumed search may override only where and how it runs. */
 static tally_status check_overrides(const settings *s)
 {
-    static const char *const may[] = {"comm", "threads", "timeout", "patience"};
     char label[TALLY_LABEL_MOST];
 
-    for (size_t i = 0; i < s->count; i++) {
-        bool found = false;
-
-        for (size_t k = 0; k < sizeof may / sizeof *may; k++)
-            found |= strcmp(may[k], s->at[i].name) == 0;
-        if (!found)
+    for (size_t i = 0; i < s->count; i++)
+        if (!word_matches(s->at[i].name, "comm threads timeout patience"))
             return TALLY_FAIL(
                 OPTION,
                 "a resumed search keeps its options: leave --%s out, or start a new search",
                 tally_flag_label(s->at[i].name, label));
-    }
     return TALLY_OK;
 }
 
@@ -71,12 +67,10 @@ static tally_status read_record(arguments *a)
 
 static tally_status check_folder(const tune_plan *plan)
 {
-    char path[TALLY_PATH_MOST];
     bool exists;
 
     if (!plan->out) return TALLY_OK;
-    TALLY_TRY(tally_path(path, "%s/tune.json", plan->out));
-    TALLY_TRY(tally_file_look(path, &exists, NULL));
+    TALLY_TRY(tally_directory_has(plan->out, "tune.json", &exists));
     if (!exists) return TALLY_OK;
     return TALLY_FAIL(
         OPTION,
@@ -139,12 +133,7 @@ static tally_status read_plan(arguments *a)
 /* Rejects the options that make no sense for many short runs. */
 static bool takes(const char *name)
 {
-    static const char *const unused[] = {"ranks", "trace", "trace_spans",
-                                         "trace-spans"};
-
-    for (size_t i = 0; i < sizeof unused / sizeof *unused; i++)
-        if (strcmp(name, unused[i]) == 0) return false;
-    return true;
+    return !word_matches(name, "ranks trace trace[-_]spans");
 }
 
 static void print_help(const cli_flag *flags)

@@ -31,7 +31,7 @@ static int64_t step_on(const host *h)
 
 static const char *id_on(const host *h)
 {
-    return message_text(stored_on(h), "id");
+    return tally_json_text_at(stored_on(h), "id");
 }
 
 static bool is_newer(const host *a, const host *b)
@@ -50,7 +50,7 @@ static bool is_newer(const host *a, const host *b)
 static bool is_source(const host_table *t, const host *h)
 {
     return h->state == HOST_READY &&
-           (!t->job->resumes || *message_text(h->hello, "manifest"));
+           (!t->job->resumes || *tally_json_text_at(h->hello, "manifest"));
 }
 
 /* The host with the latest history of the run that this one holds. */
@@ -75,7 +75,7 @@ static int64_t progress_on(const host *h)
 
 static json_t *description_on(const host *h)
 {
-    return h ? json_loads(message_text(h->hello, "manifest"), 0, NULL) : NULL;
+    return h ? json_loads(tally_json_text_at(h->hello, "manifest"), 0, NULL) : NULL;
 }
 
 static size_t rewinds_on(const host *h)
@@ -197,7 +197,8 @@ static bool describe_same_run(const json_t *a, const json_t *b)
     json_auto_t *x = json_loads(json_string_value(a), 0, NULL);
     json_auto_t *y = json_loads(json_string_value(b), 0, NULL);
 
-    return x && y && strcmp(message_text(x, "run"), message_text(y, "run")) == 0;
+    return x && y &&
+           strcmp(tally_json_text_at(x, "run"), tally_json_text_at(y, "run")) == 0;
 }
 
 held_run admission_compare(const host_table *t, const host *h, const json_t *manifest)

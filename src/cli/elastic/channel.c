@@ -124,13 +124,6 @@ bool channel_tend(channel *c, double timeout)
     return now - c->heard < timeout || fill(c);
 }
 
-const char *message_text(const json_t *message, const char *key)
-{
-    const char *text = json_string_value(json_object_get(message, key));
-
-    return text ? text : "";
-}
-
 int64_t message_number(const json_t *message, const char *key)
 {
     return json_integer_value(json_object_get(message, key));
@@ -138,5 +131,5 @@ int64_t message_number(const json_t *message, const char *key)
 
 bool message_is(const json_t *message, const char *type)
 {
-    return strcmp(message_text(message, "type"), type) == 0;
+    return strcmp(tally_json_text_at(message, "type"), type) == 0;
 }

@@ -4,6 +4,7 @@
 #define TALLY_CLI_ELASTIC_CHANNEL_H
 
 #include "base/strbuf.h"
+#include "data/json.h"
 
 #include <jansson.h>
 
@@ -32,8 +33,7 @@ json_t *channel_receive(channel *c);
  * alive: not closed, and heard from within `timeout` seconds. */
 bool channel_tend(channel *c, double timeout);
 
-/* Fields of a message; "" and 0 if they are missing. */
-const char *message_text(const json_t *message, const char *key);
+/* A field of a message; 0 if it is missing. */
 int64_t message_number(const json_t *message, const char *key);
 bool message_is(const json_t *message, const char *type);
 

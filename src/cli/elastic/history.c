@@ -51,11 +51,12 @@ void history_adopt(history *h, const json_t *stored)
     json_t *events = json_object_get(stored, "events");
 
     if (!json_is_array(events)) return;
-    snprintf(h->id, sizeof h->id, "%s", message_text(stored, "id"));
+    snprintf(h->id, sizeof h->id, "%s", tally_json_text_at(stored, "id"));
     h->launch = message_number(stored, "launch");
     h->ranks = message_number(stored, "ranks");
     h->threads = message_number(stored, "threads");
-    snprintf(h->kernels, sizeof h->kernels, "%s", message_text(stored, "kernels"));
+    snprintf(h->kernels, sizeof h->kernels, "%s",
+             tally_json_text_at(stored, "kernels"));
     h->saved = message_number(stored, "saved");
     json_array_extend(events, h->events);
     json_decref(h->events);

@@ -148,7 +148,7 @@ static void take_joined(supervisor *s, host *joined, const json_t *message)
     if (joined->some_rank == 0) {
         s->launch.first_host = (size_t)(joined - s->hosts.at);
         snprintf(s->launch.address, sizeof s->launch.address, "%s",
-                 message_text(message, "address"));
+                 tally_json_text_at(message, "address"));
         s->launch.port = message_number(message, "port");
     }
     if (++s->launch.joined < s->launch.outcome.processes) return;
@@ -203,7 +203,7 @@ tally_status launch_take(supervisor *s, host *h, const json_t *message)
     if (message_is(message, "saved")) take_saved(s, message_number(message, "value"));
     if (message_is(message, "estimates"))
         snprintf(s->estimates, sizeof s->estimates, "%s",
-                 message_text(message, "text"));
+                 tally_json_text_at(message, "text"));
     outcome_take(&s->launch.outcome, h->entry.name, message);
     return TALLY_OK;
 }

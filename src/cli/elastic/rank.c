@@ -146,7 +146,7 @@ static void set_supervision(const rank *r, const json_t *start, int socket)
     snprintf(text, sizeof text, "%d %" PRId64 " %" PRId64 " %" PRId64 " %" PRId64 " %s",
              socket, r->launch, message_number(start, "saved"),
              message_number(start, "seconds"), message_number(start, "failures"),
-             message_text(start, "estimates"));
+             tally_json_text_at(start, "estimates"));
     setenv(TALLY_SUPERVISION, text, 1);
     set_variables(json_object_get(start, "environment"));
     setenv(TALLY_PRECONNECT, "1", 1);

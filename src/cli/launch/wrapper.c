@@ -5,6 +5,7 @@
 
 #include "cli/launch/wrapper.h"
 
+#include "base/system/directory.h"
 #include "base/system/rank_report.h"
 #include "base/text.h"
 #include "cli/elastic/roles.h"
@@ -129,14 +130,6 @@ static tally_status run_to_end(char *const *words, int *code)
     return TALLY_OK;
 }
 
-static bool is_this_program(const char *path)
-{
-    TALLY_SCOPED char *own = realpath("/proc/self/exe", NULL);
-    TALLY_SCOPED char *other = realpath(path, NULL);
-
-    return own && other && strcmp(own, other) == 0;
-}
-
 tally_status wrapper_run(char *const *words, int *code)
 {
     size_t domains = 0;
@@ -145,7 +138,7 @@ tally_status wrapper_run(char *const *words, int *code)
         domains = strtoul(*words++ + strlen(DOMAINS_OPTION), NULL, 10);
     if (!*words) return TALLY_FAIL(OPTION, "--rank is internal; did you mean -n?");
     const size_t ranks = count_local_ranks(domains);
-    const bool is_tally = is_this_program(*words);
+    const bool is_tally = tally_is_same_file("/proc/self/exe", *words);
 
     if (!is_tally) tally_rank_report_start(); /* Tally reports by itself */
     if (domains) TALLY_TRY(bind_rank(ranks));

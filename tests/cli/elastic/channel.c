@@ -52,7 +52,7 @@ Test(channel, delivers_a_message_larger_than_the_socket_buffer)
         cr_assert(channel_tend(&a, TIMEOUT));
         message = channel_receive(&b);
     }
-    cr_assert(strcmp(message_text(message, "text"), text) == 0);
+    cr_assert(strcmp(tally_json_text_at(message, "text"), text) == 0);
 }
 
 Test(channel, times_out_unless_a_heartbeat_has_arrived)

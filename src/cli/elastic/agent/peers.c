@@ -35,8 +35,8 @@ void peers_close(agent_peers *p)
 static bool open_socket(agent_peers *p, const json_t *message)
 {
     const size_t count = (size_t)message_number(message, "count");
-    const char *key = message_text(message, "key"),
-               *interface = message_text(message, "interface");
+    const char *key = tally_json_text_at(message, "key"),
+               *interface = tally_json_text_at(message, "interface");
 
     if (*interface) setenv(TALLY_INTERFACE, interface, 1);
     if (tally_datagrams_create(&p->datagrams, (int)message_number(message, "index"),

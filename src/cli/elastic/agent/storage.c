@@ -136,7 +136,7 @@ static tally_status store(const char *folder, const json_t *message)
                           folder);
     if (!text) return TALLY_FAIL(MEMORY, "no memory for the history of %s", folder);
     if (stored && !manifest &&
-        strcmp(message_text(stored, "id"), message_text(given, "id")) != 0)
+        strcmp(tally_json_text_at(stored, "id"), tally_json_text_at(given, "id")) != 0)
         TALLY_TRY(supersede(folder, message_number(stored, "term")));
     TALLY_TRY(write_text(folder, "elastic.json", text));
     if (!manifest || json_equal(manifest, present)) return TALLY_OK;

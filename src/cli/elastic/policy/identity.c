@@ -62,8 +62,8 @@ bool identity_matches(const history *h, const json_t *stored,
 
     difference[0] = '\0';
     if (!theirs || !h->options ||
-        strcmp(message_text(stored, "version"), TALLY_VERSION) != 0)
-        return stored && strcmp(message_text(stored, "command"), h->command) == 0;
+        strcmp(tally_json_text_at(stored, "version"), TALLY_VERSION) != 0)
+        return stored && strcmp(tally_json_text_at(stored, "command"), h->command) == 0;
     const char *name = first_difference(h->options, theirs);
 
     if (!name) name = first_difference(theirs, h->options);
