@@ -67,15 +67,16 @@ void child_reset_signals(void)
         signal(changed[i], SIG_DFL);
 }
 
+void child_close_stream(int *descriptor)
+{
+    if (*descriptor >= 0) close(*descriptor);
+    *descriptor = -1;
+}
+
 /* The read and write ends of the pipes for standard input, output and error. */
 typedef struct pipes {
     int in[2], out[2], error[2];
 } pipes;
-
-static void close_if_open(int descriptor)
-{
-    if (descriptor >= 0) close(descriptor);
-}
 
 [[noreturn]] static void become(char *const *words, const pipes *p,
                                 child_streams streams, int death_signal, pid_t parent)
@@ -115,16 +116,16 @@ tally_status child_start(child *c, const command_line *command, child_streams st
     if (pid == 0) become(command->words, &p, streams, death_signal, parent);
     const int error = errno;
 
-    close_if_open(p.in[0]);
-    close_if_open(p.out[1]);
-    close_if_open(p.error[1]);
+    child_close_stream(&p.in[0]);
+    child_close_stream(&p.out[1]);
+    child_close_stream(&p.error[1]);
     if (pid > 0) {
         *c = (child){pid, p.in[1], p.out[0], p.error[0]};
         return TALLY_OK;
     }
-    close_if_open(p.in[1]);
-    close_if_open(p.out[0]);
-    close_if_open(p.error[0]);
+    child_close_stream(&p.in[1]);
+    child_close_stream(&p.out[0]);
+    child_close_stream(&p.error[0]);
     return TALLY_FAIL_BECAUSE(MEMORY, NAMED_LIMIT, "cannot start %s: %s%s",
                               command->words[0], strerror(error),
                               error == EMFILE ? "; raise ulimit -Hn" : "");

@@ -49,6 +49,7 @@ tally_status child_start_protected(child *c, const command_line *command,
 void child_mask_sigterm(int how);
 
 bool child_has_ended(child *c);
+void child_close_stream(int *descriptor); /* and sets it to -1, which it accepts */
 
 /* Kills all processes of its session. */
 void child_kill(child *c);
