@@ -132,7 +132,7 @@ static tally_status check_words(const launch_request *r)
     char nothing[] = "";
     cli_run_file unread = {.bytes = nothing};
     training_flags flags;
-    settings request = {0};
+    SCOPED_SETTINGS request = {0};
 
     if (r->dry_run) return TALLY_OK;
     for (size_t i = r->train_index; i < r->program.count; i++)
@@ -140,7 +140,6 @@ static tally_status check_words(const launch_request *r)
             return TALLY_OK;
     const tally_status status = training_read(r, &unread, &flags, &request);
 
-    tally_settings_close(&request);
     /* Other values may name files that only the ranks see, as in a container. */
     if (status && tally_error_cause() == TALLY_CAUSE_USAGE) return status;
     tally_error_clear();
@@ -170,16 +169,13 @@ static tally_status protect_host_files(const launch_request *r)
 tally_status training_check(const launch_plan *p)
 {
     const launch_request *r = p->request;
-    tally_status status = TALLY_OK;
-    settings request = {0};
+    SCOPED_SETTINGS request = {0};
     json_auto_t *description = NULL;
 
     TALLY_TRY(protect_host_files(r));
     if (!r->is_tally || !r->train_index) return TALLY_OK;
     if (!p->has_remote) return check_words(r);
-    if (training_resolve(p, NULL, &request, &description))
-        status = training_check_options(
-            &request, (p->ranks ? p->ranks : p->hosts.list.count) > 1);
-    tally_settings_close(&request);
-    return status;
+    if (!training_resolve(p, NULL, &request, &description)) return TALLY_OK;
+    return training_check_options(&request,
+                                  (p->ranks ? p->ranks : p->hosts.list.count) > 1);
 }

@@ -135,12 +135,6 @@ tally_status sync_export(const sync_job *job)
     return export_local_mirror(job);
 }
 
-static tally_status execute(const command_line *c)
-{
-    TALLY_TRY(tally_arena_check(&c->memory, "a command"));
-    program_exec(c->words);
-}
-
 /* The length of the path at the start of a text, where its apostrophes may be escaped; or 0. */
 static size_t match_path(const char *text, const char *path)
 {
@@ -290,7 +284,8 @@ tally_status sync_pipe(char *const *words, int *code)
     if (pid == 0) {
         prctl(PR_SET_PDEATHSIG, SIGKILL);
         dup2(ends[1], STDOUT_FILENO);
-        return execute(&c);
+        TALLY_TRY(tally_arena_check(&c.memory, "a command"));
+        program_exec(c.words);
     }
     close(ends[1]);
     close(STDIN_FILENO);
