@@ -46,8 +46,10 @@ static tally_status enter_folder(const sync_record *r, const json_t *replies,
                      true);
 }
 
-tally_status sync_install(const sync_record *r, const sync_installation *in,
-                          sync_host *host, sync_transfer *transfer, int *lock)
+/* Gives a host an empty folder for the job, and Tally.  *lock then keeps the tasks of hosts that
+ * share the folder waiting. */
+static tally_status install(const sync_record *r, const sync_installation *in,
+                            sync_host *host, sync_transfer *transfer, int *lock)
 {
     static const char *const shared_fields[] = {"directory", "folder", "sent", NULL};
     TALLY_SCOPED_STRBUF record = {0}, opening = {0}, confirming = {0};
@@ -149,7 +151,7 @@ tally_status sync_copy(const sync_job *job, sync_host *host, bool with_run)
     sync_transfer t = {.host = host->name};
     char size[CLI_QUANTITY_MOST];
 
-    TALLY_TRY(sync_install(&job->record, &job->installation, host, &t, &lock));
+    TALLY_TRY(install(&job->record, &job->installation, host, &t, &lock));
     TALLY_TRY(fill(job, host, with_run ? "fill" : "join", &t));
     TALLY_TRY(sync_add_own_files(job, host));
     if (t.files)
