@@ -172,8 +172,8 @@ static bool is_kept(uint64_t key)
     return found;
 }
 
-/* Removes expired files, lists those that may be evicted, and returns the bytes of all.  purged:
- * NULL, or it removes all that are not kept, and counts them. */
+/* Removes expired files, lists those that may be evicted, oldest first, and returns the bytes of
+ * all.  purged: NULL, or it removes all that are not kept, and counts them. */
 static double scan(const tally_cache *c, tally_strbuf *entries, size_t *purged)
 {
     DIR *folder = opendir(c->folder);
@@ -204,6 +204,9 @@ static double scan(const tally_cache *c, tally_strbuf *entries, size_t *purged)
         if (complete && !kept) tally_strbuf_add(entries, &e, sizeof e);
     }
     closedir(folder);
+    if (entries->n)
+        qsort(entries->at, entries->n / sizeof(entry), sizeof(entry),
+              tally_compare_uint64);
     return total;
 }
 
@@ -213,7 +216,7 @@ tally_status tally_cache_reserve(const tally_cache *c, uint64_t bytes)
     double total = scan(c, &entries, NULL) + (double)bytes, evictable = 0;
     double available = (double)INFINITY, margin = 0;
     const size_t count = entries.n / sizeof(entry);
-    entry *e = entries.at;
+    const entry *e = entries.at;
     struct statvfs disk;
 
     if (statvfs(c->folder, &disk) == 0 && disk.f_blocks) {
@@ -235,7 +238,6 @@ tally_status tally_cache_reserve(const tally_cache *c, uint64_t bytes)
             "the prepared data needs at least %s MB more, and the disk of %s has %s MB left; " ADVICE,
             TALLY_DIGITS(1e-6 * (double)bytes, 3), c->folder,
             TALLY_DIGITS(1e-6 * available, 3));
-    if (count) qsort(e, count, sizeof *e, tally_compare_uint64);
     for (size_t i = 0;
          i < count && (total > (double)c->limit || available < (double)bytes + margin);
          i++) {
@@ -266,9 +268,8 @@ static bool evict_older_half(const tally_cache *c)
 
     scan(c, &entries, NULL);
     const size_t count = entries.n / sizeof(entry);
-    entry *e = entries.at;
+    const entry *e = entries.at;
 
-    if (count) qsort(e, count, sizeof *e, tally_compare_uint64);
     for (size_t i = 0; i < count; i++)
         total += e[i].bytes;
     for (size_t i = 0; i < count && 2 * freed <= total; freed += e[i++].bytes)

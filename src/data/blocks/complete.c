@@ -67,20 +67,12 @@ static tally_status build_missing(const block_exchange *x)
 
 /* ---- requests ---- */
 
-static void name_topic(const block_exchange *x, const char *phase, char *topic,
-                       size_t size)
-{
-    snprintf(topic, size, "%s %" PRIx64, phase, x->store->index.hash);
-}
-
 /* x->agreed becomes false if a rank has failed, or has other blocks. */
 static tally_status gather(block_exchange *x, const char *phase, tally_passage own,
                            tally_gathered *all)
 {
-    char topic[64];
-
-    name_topic(x, phase, topic, sizeof topic);
-    TALLY_TRY(tally_group_gather(topic, own, all));
+    TALLY_TRY(
+        tally_group_gather_on(phase, x->store->index.hash, TALLY_PER_JOB, own, all));
     for (int r = 0; r < x->group->size; r++)
         if (!all->of[r].at) x->agreed = false;
     return TALLY_OK;
@@ -96,11 +88,10 @@ static tally_status wait_for_all(block_exchange *x)
 static tally_status merge_needs(block_exchange *x, const size_t *blocks, size_t count)
 {
     TALLY_SCOPED_GATHERED all = {0};
-    char topic[64];
 
-    name_topic(x, "needs", topic, sizeof topic);
-    TALLY_TRY(tally_group_gather_host(
-        topic, (tally_passage){(const char *)blocks, count * sizeof *blocks}, &all));
+    TALLY_TRY(tally_group_gather_on(
+        "needs", x->store->index.hash, TALLY_PER_HOST,
+        (tally_passage){(const char *)blocks, count * sizeof *blocks}, &all));
     for (const tally_passage *p = all.of; p < all.of + x->group->size; p++)
         for (size_t i = 0; i < p->n / sizeof *blocks; i++)
             x->needed[((const size_t *)(const void *)p->at)[i]] = true;

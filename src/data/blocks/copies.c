@@ -46,12 +46,10 @@ static tally_status compare(const char *what, uint64_t topic, const uint64_t *ow
 {
     TALLY_SCOPED_GATHERED all = {0};
     const char *first = NULL;
-    char name[64];
 
-    snprintf(name, sizeof name, "%s %" PRIx64, what, topic);
-    TALLY_TRY(tally_group_gather(
-        name, (tally_passage){own ? (const char *)own : "", own ? sizeof *own : 0},
-        &all));
+    TALLY_TRY(tally_group_gather_on(
+        what, topic, TALLY_PER_JOB,
+        (tally_passage){own ? (const char *)own : "", own ? sizeof *own : 0}, &all));
     *differ = false;
     for (int r = 0; r < tally_group_get()->size; r++) {
         if (!all.of[r].n) continue;

@@ -61,15 +61,7 @@ size_t excerpt_block_bytes(const block_record *r)
 
 void excerpt_source_open(excerpt_source *from, const tally_block_store *s, size_t unit)
 {
-    const tally_strbuf *expected = &s->unit[unit].record;
-    TALLY_SCOPED_STRBUF record = {0};
-
-    *from = (excerpt_source){-1, -1};
-    if (tally_cache_load(&s->cache, s->key[unit], &record, &from->data) &&
-        (record.n != expected->n || memcmp(record.at, expected->at, record.n) != 0)) {
-        close(from->data);
-        from->data = -1;
-    }
+    *from = (excerpt_source){store_open_cached(s, unit), -1};
     if (store_is_in_place(s, unit) && store_has_files(s, unit))
         from->input = open(s->input.units[unit].path, O_RDONLY | O_CLOEXEC);
 }

@@ -9,6 +9,8 @@
 #include "data/blocks/replay.h"
 
 #include <assert.h>
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
@@ -59,8 +61,8 @@ void tally_gathered_close(tally_gathered *g)
     *g = (tally_gathered){0};
 }
 
-static tally_status gather(const char *topic, tally_group_scope scope,
-                           tally_passage own, tally_gathered *all)
+tally_status tally_group_gather(const char *topic, tally_group_scope scope,
+                                tally_passage own, tally_gathered *all)
 {
     const tally_data_group *g = tally_group_get();
 
@@ -78,16 +80,14 @@ static tally_status gather(const char *topic, tally_group_scope scope,
     return TALLY_OK;
 }
 
-tally_status tally_group_gather(const char *topic, tally_passage own,
-                                tally_gathered *all)
+tally_status tally_group_gather_on(const char *phase, uint64_t hash,
+                                   tally_group_scope scope, tally_passage own,
+                                   tally_gathered *all)
 {
-    return gather(topic, TALLY_PER_JOB, own, all);
-}
+    char topic[64];
 
-tally_status tally_group_gather_host(const char *topic, tally_passage own,
-                                     tally_gathered *all)
-{
-    return gather(topic, TALLY_PER_HOST, own, all);
+    snprintf(topic, sizeof topic, "%s %" PRIx64, phase, hash);
+    return tally_group_gather(topic, scope, own, all);
 }
 
 tally_status tally_group_all_to_all(const char *topic, const tally_passage *to,
@@ -184,7 +184,7 @@ tally_status tally_group_once(const char *topic, tally_group_scope scope, uint64
     tally_passage got = tally_strbuf_text(&own);
 
     if (g->size > 1)
-        TALLY_TRY(gather(
+        TALLY_TRY(tally_group_gather(
             topic, scope,
             is_private && got.n && got.at[got.n - 1] ? (tally_passage){"", 0} : got,
             &all));

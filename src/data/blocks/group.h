@@ -42,14 +42,15 @@ const tally_data_group *tally_group_get(void);
 
 tally_data_group tally_group_of_one(size_t threads);
 
-/* All-gather.  Ranks that call with another topic count as absent. */
-tally_status tally_group_gather(const char *topic, tally_passage own,
-                                tally_gathered *all);
+/* An all-gather that all ranks call.  Those with another topic count as absent.  With TALLY_PER_HOST
+ * nothing leaves a host: other hosts count as absent too. */
+tally_status tally_group_gather(const char *topic, tally_group_scope scope,
+                                tally_passage own, tally_gathered *all);
 
-/* An all-gather that all ranks call, but in which nothing leaves a host: other hosts count as
- * absent. */
-tally_status tally_group_gather_host(const char *topic, tally_passage own,
-                                     tally_gathered *all);
+/* The same on a topic that consists of a phase and of the hash of its data. */
+tally_status tally_group_gather_on(const char *phase, uint64_t hash,
+                                   tally_group_scope scope, tally_passage own,
+                                   tally_gathered *all);
 
 /* Sends to[r] to rank r, in a group of several.  *any <- false, and `from` stays empty, if all
  * messages of all ranks are empty or a rank is absent.  The received ones are not aligned. */

@@ -27,8 +27,8 @@ static tally_status gather(const char *topic, tally_passage own, tally_gathered 
     int place;
 
     tally_group_host_ranks(&place);
-    TALLY_TRY(
-        tally_group_gather(topic, (tally_passage){own.at, place ? 0 : own.n}, all));
+    TALLY_TRY(tally_group_gather(topic, TALLY_PER_JOB,
+                                 (tally_passage){own.at, place ? 0 : own.n}, all));
     all->count = 0;
     for (int r = 0; r < g->size; r++) {
         if (!all->of[r].at) return tally_group_refuse_absent();

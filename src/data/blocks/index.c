@@ -28,29 +28,17 @@ bool store_load_index(tally_block_store *s)
     return true;
 }
 
-static void add_records(const tally_block_store *s, tally_strbuf *file)
-{
-    for (size_t i = 0; i < s->input.count; i++)
-        tally_strbuf_add(file, s->unit[i].record.at, s->unit[i].record.n);
-}
-
-tally_status store_record_index(const tally_block_store *s)
+tally_status store_save_index(tally_block_store *s, bool to_cache)
 {
     TALLY_SCOPED_STRBUF file = {0};
 
+    for (size_t i = 0; i < s->input.count && (to_cache || s->replay_name); i++)
+        tally_strbuf_add(&file, s->unit[i].record.at, s->unit[i].record.n);
+    if (to_cache && file.n && !file.failed)
+        tally_cache_save(&s->cache, s->key[s->input.count], tally_strbuf_text(&file));
     if (!s->replay_name) return TALLY_OK;
-    add_records(s, &file);
     TALLY_TRY(tally_strbuf_status(&file));
     return tally_replay_save(s->replay_name, tally_strbuf_text(&file));
-}
-
-void store_save_index(tally_block_store *s)
-{
-    TALLY_SCOPED_STRBUF file = {0};
-
-    add_records(s, &file);
-    if (file.n && !file.failed)
-        tally_cache_save(&s->cache, s->key[s->input.count], tally_strbuf_text(&file));
 }
 
 void store_index_add(tally_block_store *s, const unit_record *record,

@@ -98,6 +98,8 @@ tally_status store_check_copied(const tally_block_store *s, size_t unit);
 bool store_has_files(const tally_block_store *s, size_t unit); /* and no placeholders */
 bool store_is_in_place(const tally_block_store *s, size_t unit); /* some array is */
 void store_unmap(store_mapping *m);
+/* Returns the unit's cache file, or -1 if that is missing or has another record. */
+int store_open_cached(const tally_block_store *s, size_t unit);
 /* Reads a unit again, and fails if it differs from its record. */
 tally_status store_verify_unit(tally_block_store *s, size_t unit);
 tally_status store_input_changed(const tally_block_store *s, size_t unit);
@@ -110,8 +112,8 @@ bool store_is_built(const tally_block_store *s, size_t unit);
 
 /* index.c: the records of this host's units, in one cache file. */
 bool store_load_index(tally_block_store *s);
-void store_save_index(tally_block_store *s);
-tally_status store_record_index(const tally_block_store *s); /* replay.h */
+/* Records them for replay.h, and may save that file. */
+tally_status store_save_index(tally_block_store *s, bool to_cache);
 
 /* index.c: appends a unit; `info` has its path, input, lane and host. */
 void store_index_add(tally_block_store *s, const unit_record *record,

@@ -55,16 +55,6 @@ static uint64_t topic_of(const tally_store_input *in, bool local)
     return hash;
 }
 
-static tally_status gather(const preparation *p, const char *phase, bool all_hosts,
-                           tally_passage own, tally_gathered *all)
-{
-    char topic[64];
-
-    snprintf(topic, sizeof topic, "%s %" PRIx64, phase, p->topic);
-    return all_hosts ? tally_group_gather(topic, own, all)
-                     : tally_group_gather_host(topic, own, all);
-}
-
 static const rank_state *state_of(const preparation *p, int rank)
 {
     return (const void *)p->states.of[rank].at;
@@ -102,8 +92,9 @@ static tally_status exchange_states(preparation *p)
     if (needs_disk(s)) TALLY_TRY(open_cache(p));
     const rank_state own = {s->input.count, s->index.on_disk, p->has_index};
 
-    TALLY_TRY(gather(p, "states", true, (tally_passage){(const char *)&own, sizeof own},
-                     &p->states));
+    TALLY_TRY(tally_group_gather_on("states", p->topic, TALLY_PER_JOB,
+                                    (tally_passage){(const char *)&own, sizeof own},
+                                    &p->states));
     p->all_have_index = true;
     for (int r = 0; r < g->size; r++) {
         const rank_state *state = state_of(p, r);
@@ -169,7 +160,8 @@ static tally_status gather_privately(preparation *p, tally_passage message,
 {
     TALLY_SCOPED_STRBUF sizes = {0};
 
-    TALLY_TRY(gather(p, "summaries", false, message, &p->host_records));
+    TALLY_TRY(tally_group_gather_on("summaries", p->topic, TALLY_PER_HOST, message,
+                                    &p->host_records));
     for (size_t at = 0; has_records && at < message.n;) {
         const unit_header *h = (const void *)(message.at + at);
 
@@ -177,8 +169,9 @@ static tally_status gather_privately(preparation *p, tally_passage message,
         at += sizeof *h + ((const unit_record *)(h + 1))->size;
     }
     TALLY_TRY(tally_strbuf_status(&sizes));
-    TALLY_TRY(gather(p, has_records ? "records" : "failure", true,
-                     tally_strbuf_text(&sizes), &p->records));
+    TALLY_TRY(tally_group_gather_on(has_records ? "records" : "failure", p->topic,
+                                    TALLY_PER_JOB, tally_strbuf_text(&sizes),
+                                    &p->records));
     for (int r = 0; r < p->group->size; r++)
         if (p->group->host[r] == p->group->host[p->group->rank])
             p->records.of[r] = p->host_records.of[r];
@@ -216,7 +209,9 @@ static tally_status build_and_gather(preparation *p)
     }
     TALLY_TRY(tally_strbuf_status(&message));
     if (s->is_private) return gather_privately(p, tally_strbuf_text(&message), !status);
-    return gather(p, "records", p->all_hosts, tally_strbuf_text(&message), &p->records);
+    return tally_group_gather_on("records", p->topic,
+                                 p->all_hosts ? TALLY_PER_JOB : TALLY_PER_HOST,
+                                 tally_strbuf_text(&message), &p->records);
 }
 
 static tally_status first_failure(const preparation *p)
@@ -336,7 +331,8 @@ static tally_status share_memory(const preparation *p, int host_ranks)
         move_to_shared_memory(s);
         text = json_dumps(handle, JSON_COMPACT);
     }
-    TALLY_TRY(gather(p, "memory", false, tally_passage_of(text), &all));
+    TALLY_TRY(tally_group_gather_on("memory", p->topic, TALLY_PER_HOST,
+                                    tally_passage_of(text), &all));
     for (int r = 0; r < p->group->rank; r++) {
         if (!all.of[r].n) continue;
         json_auto_t *handle = json_loadb(all.of[r].at, all.of[r].n, 0, NULL);
@@ -365,14 +361,13 @@ static tally_status prepare(preparation *p)
     if (p->all_have_index && !local) {
         for (size_t i = 0; i < s->input.count; i++)
             TALLY_TRY(add_own_unit(p, i, -1));
-        return TALLY_OK;
+        return store_save_index(s, false);
     }
     TALLY_TRY(build_and_gather(p));
     TALLY_TRY(first_failure(p));
     TALLY_TRY(local ? add_each_host(p) : add_received(p, -1, s->input.count));
     if (!s->index.on_disk) return share_memory(p, host_ranks);
-    if (place == 0 && !p->all_have_index && !s->cache_failed) store_save_index(s);
-    return TALLY_OK;
+    return store_save_index(s, place == 0 && !p->all_have_index && !s->cache_failed);
 }
 
 tally_status store_prepare(tally_block_store *s)
@@ -389,6 +384,5 @@ tally_status store_prepare(tally_block_store *s)
     tally_gathered_close(&p.host_records);
     tally_arena_free(&p.arena);
     TALLY_TRY(status);
-    TALLY_TRY(store_record_index(s));
     return store_index_finish(s);
 }

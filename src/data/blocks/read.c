@@ -56,21 +56,6 @@ static void release_pages(const void *at, size_t bytes)
 
 /* ---- cache files, under the store's lock ---- */
 
-/* Returns the unit's file, or -1 if that is missing or has another record. */
-static int open_cached(const tally_block_store *s, size_t unit)
-{
-    const tally_strbuf *expected = &s->unit[unit].record;
-    TALLY_SCOPED_STRBUF record = {0};
-    int file;
-
-    if (!s->index.on_disk || !tally_cache_load(&s->cache, s->key[unit], &record, &file))
-        return -1;
-    if (record.n == expected->n && memcmp(record.at, expected->at, record.n) == 0)
-        return file;
-    close(file);
-    return -1;
-}
-
 static tally_status build_again(tally_block_store *s, size_t unit)
 {
     if (unit < s->next_unit) store_close_workspace(s, &s->workspace);
@@ -153,7 +138,7 @@ static tally_status remap(tally_block_store *s, size_t unit, char *at, size_t by
         return TALLY_FAIL(FILE, "a file in %s was removed while it was in use",
                           s->cache.folder);
     for (int attempt = 0; !u->memory.at; attempt++) {
-        const int file = open_cached(s, unit);
+        const int file = store_open_cached(s, unit);
 
         if (file >= 0 && has_blocks(file, u->record.at))
             return store_remap_file(at, bytes, file);
@@ -195,7 +180,7 @@ static tally_status restore_input(void *store, size_t unit, char *at, size_t byt
 static tally_status map_if_cached(tally_block_store *s, size_t unit)
 {
     unit_state *u = &s->unit[unit];
-    const int file = open_cached(s, unit);
+    const int file = store_open_cached(s, unit);
 
     if (file < 0) return TALLY_OK;
     const size_t bytes = ((const unit_record *)u->record.at)->data_bytes;

@@ -17,6 +17,7 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <unistd.h>
 #include <xxhash.h>
 
 enum {
@@ -200,6 +201,20 @@ bool tally_store_unit_file(const tally_block_store *s, size_t unit, size_t i,
     if (in->file) return in->file(in->context, unit, i, path);
     return i == 0 && in->units[unit].path &&
            !tally_path(path, "%s", in->units[unit].path);
+}
+
+int store_open_cached(const tally_block_store *s, size_t unit)
+{
+    const tally_strbuf *expected = &s->unit[unit].record;
+    TALLY_SCOPED_STRBUF record = {0};
+    int file;
+
+    if (!s->index.on_disk || !tally_cache_load(&s->cache, s->key[unit], &record, &file))
+        return -1;
+    if (record.n == expected->n && memcmp(record.at, expected->at, record.n) == 0)
+        return file;
+    close(file);
+    return -1;
 }
 
 tally_status store_check_copied(const tally_block_store *s, size_t unit)
