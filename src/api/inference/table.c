@@ -6,7 +6,7 @@
 #include "data/source.h"
 #include "data/tabular/csv/csv_parse.h"
 #include "data/tabular/csv/csv_summary.h"
-#include "data/tabular/csv/typed_values.h"
+#include "data/tabular/csv/values.h"
 
 typedef struct tally_inference_table {
     const tally_about *about;

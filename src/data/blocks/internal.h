@@ -5,6 +5,7 @@
 
 #include "base/allocation.h"
 #include "base/status.h"
+#include "base/system/mapped_files.h"
 #include "data/blocks/cache.h"
 #include "data/blocks/store.h"
 #include "data/io/shared_array.h"
@@ -129,5 +130,15 @@ tally_status store_prepare(tally_block_store *s);
 
 /* read.c */
 void store_stop_reading(tally_block_store *s);
+
+/* ---- mappings.c: the files that stores map, and their repair when one is lost ---- */
+
+/* *at <- a mapping as m describes it, without an address, which lasts until its owner's are
+ * removed.  Closes the file. */
+tally_status store_map_file(file_mapping m, int file, char **at);
+
+/* For m.restore: these replace the mapping by one of a file, which is closed, or by a copy. */
+tally_status store_remap_file(char *at, size_t bytes, int file);
+tally_status store_remap_copy(char *at, size_t bytes, const char *from);
 
 #endif

@@ -12,9 +12,8 @@
  * that copies, converts or hashes rows, and no function that is unsafe in the sense of
  * signal-safety(7). */
 
-#include "data/blocks/mappings.h"
-
 #include "base/status.h"
+#include "data/blocks/internal.h"
 
 #include <errno.h>
 #include <string.h>

@@ -8,7 +8,7 @@
 #include "base/system/thread.h"
 #include "data/blocks/excerpt.h"
 #include "data/blocks/hosts.h"
-#include "data/blocks/mappings.h"
+#include "data/blocks/internal.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -76,7 +76,7 @@ static tally_status refuse_cache(const tally_block_store *s)
         s->cache.folder);
 }
 
-/* ---- lost files (mappings.h) ---- */
+/* ---- lost files (mappings.c) ---- */
 
 /* Readers do not verify a block twice, so this verifies all.  It reads them in a way that can fail. */
 static bool has_blocks(int file, const unit_record *record)

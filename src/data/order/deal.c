@@ -9,10 +9,9 @@
  * A block with more than a thousandth of its host's samples would dominate a lane.  It is cut into
  * slices, which are dealt in the same way.  Data below about 16 MB has only such blocks. */
 
-#include "data/order/deal.h"
-
 #include "base/scalar.h"
 #include "base/strbuf.h"
+#include "data/order/layout.h"
 
 #include <assert.h>
 #include <stdlib.h>

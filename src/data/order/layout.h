@@ -50,4 +50,8 @@ void order_repeat_block(order_split *split, uint64_t index);
 /* The indices that a host can read. */
 tally_span order_host_span(const order_split *split, int host);
 
+/* deal.c: rearranges the training set, and the splits that have blocks in common with it.  Each split
+ * keeps its rows, and each host its range of indices.  Stored runs depend on the result. */
+tally_status order_deal(order_layout *l);
+
 #endif

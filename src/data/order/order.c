@@ -3,7 +3,7 @@
 #include "data/order/order.h"
 
 #include "base/scalar.h"
-#include "data/order/deal.h"
+#include "data/order/layout.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,8 +1,6 @@
 /* settle.c — completes the schema from the merged summaries: which columns are dropped, the order of
  * categories, the indicators of missing values, and the scaling. */
 
-#include "data/tabular/blocks/settle.h"
-
 #include "base/text.h"
 #include "data/blocks/hosts.h"
 #include "data/tabular/blocks/merger.h"
@@ -15,12 +13,6 @@
 enum { OWN_WORDS = 16 }; /* more, in most rows another one: they name the rows */
 
 /* ---- checks ---- */
-
-tally_status tally_settle_check_read(const tally_csv_values *v)
-{
-    if (v->file.unusable) TALLY_TRY(tally_unusable_check(v->file.unusable));
-    return v->rows ? TALLY_OK : TALLY_FAIL(FORMAT, "%s holds no rows", v->path);
-}
 
 tally_status tally_settle_check_kept(const tally_csv_values *v)
 {

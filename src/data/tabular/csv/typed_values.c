@@ -3,9 +3,8 @@
  * Numbers, durations and timestamps are taken from their buffers.  A category is known by its name, so it
  * becomes a cell and has the same name in every format.  So does a value that needs a message. */
 
-#include "data/tabular/csv/typed_values.h"
-
 #include "base/text.h"
+#include "data/tabular/csv/values.h"
 #include "data/tabular/matrix.h"
 
 #include <stdio.h>

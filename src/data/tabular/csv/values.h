@@ -92,4 +92,9 @@ tally_status tally_csv_refuse_word(const tally_csv_values *v, const tally_csv_sl
 
 void tally_csv_values_close(tally_csv_values *v);
 
+/* typed_values.c: tally_csv_values_read for a row of the current batch of a. */
+tally_status tally_typed_value_read(tally_csv_values *v, const tally_csv_slot *s,
+                                    const tally_arrow_reader *a, size_t row,
+                                    tally_real *to);
+
 #endif
