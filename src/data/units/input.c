@@ -65,11 +65,6 @@ uint64_t tally_input_key(const tally_input *in, uint64_t settings)
 
 /* ---- ranges ---- */
 
-static tally_status divide_files(void *division, tally_strbuf *ranges)
-{
-    return tally_ranges_divide(ranges, division);
-}
-
 static void group_files(tally_input *in, uint64_t min_bytes)
 {
     tally_file_range r = {TALLY_WHOLE_FILES};
@@ -96,7 +91,7 @@ tally_status tally_input_divide(tally_input *in, const tally_row_request *q,
             "ranges 2", TALLY_PER_HOST,
             tally_input_key(
                 in, tally_hash_texts(in->unit_bytes + in->groups_files, settings, 2)),
-            divide_files, &d, &in->ranges);
+            tally_ranges_divide, &d, &in->ranges);
     group_files(in, in->is_large || (!q && in->groups_files) ? in->unit_bytes
                     : q                                      ? UINT64_MAX
                                                              : 0);

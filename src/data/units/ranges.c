@@ -170,8 +170,10 @@ static tally_status divide_file(tally_strbuf *ranges, const tally_division *d, s
     return TALLY_OK;
 }
 
-tally_status tally_ranges_divide(tally_strbuf *ranges, const tally_division *d)
+tally_status tally_ranges_divide(void *division, tally_strbuf *ranges)
 {
+    const tally_division *d = division;
+
     for (size_t i = 0; i < d->files; i++)
         TALLY_TRY(divide_file(ranges, d, i));
     return tally_strbuf_status(ranges);

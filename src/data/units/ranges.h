@@ -36,8 +36,8 @@ typedef struct tally_division {
     tally_encoding encoding;
 } tally_division;
 
-/* Appends the ranges of all files. */
-tally_status tally_ranges_divide(tally_strbuf *ranges, const tally_division *d);
+/* Appends the ranges of all files of a tally_division.  It is a callback for tally_group_once. */
+tally_status tally_ranges_divide(void *division, tally_strbuf *ranges);
 
 /* Appends a range of whole files, or adds them to the last one if both fit into max_bytes.
  * max_bytes 0: files are not grouped. */

@@ -80,11 +80,6 @@ static tally_status list_unit(void *context, size_t unit, void *workspace,
     return add_json(tally_unit_summary(w), summary);
 }
 
-static tally_status divide(void *division, tally_strbuf *ranges)
-{
-    return tally_ranges_divide(ranges, division);
-}
-
 /* s->parts <- those of this host, with the path in the place of the file's number. */
 static tally_status list_parts(survey *s, uint64_t settings)
 {
@@ -110,7 +105,7 @@ static tally_status list_parts(survey *s, uint64_t settings)
         "ranges of names 1", TALLY_PER_HOST,
         bytes < cache.min_bytes ? 0
                                 : (in->stamp + settings + s->division.unit_bytes) | 1,
-        divide, &s->division, &in->ranges));
+        tally_ranges_divide, &s->division, &in->ranges));
     TALLY_TRY(tally_input_prepare(in, how));
     const tally_store_index *index = tally_store_index_of(in->store);
 

@@ -25,21 +25,15 @@ const tally_unit *tally_table_job_file(const tally_table_job *j,
     return &j->table->input[split].file[r->files.first];
 }
 
-static uint64_t hash_files(const tally_table_job *j, uint64_t seed)
+uint64_t tally_table_job_key(const tally_table_job *j, uint64_t seed)
 {
     const tally_dense_table *t = j->table;
     const tally_split split =
         tally_dense_table_files(t, j->split)->count ? j->split : TALLY_TRAIN;
     const uint64_t fields[] = {seed, t->input[split].stamp};
 
+    if (!tally_dense_table_is_large(t)) return 0;
     return XXH3_64bits_withSeed(fields, sizeof fields, t->settings + j->split);
-}
-
-uint64_t tally_table_job_key(const tally_table_job *j, uint64_t seed)
-{
-    const tally_dense_table *t = j->table;
-
-    return tally_dense_table_is_large(t) ? hash_files(j, seed) : 0;
 }
 
 static tally_status add_test_arrays(const tally_dense_table *t, tally_strbuf *out)
@@ -75,17 +69,17 @@ static tally_status compute(void *context, tally_strbuf *out)
     const tally_row_request request = tally_csv_request(t->options, &t->schema);
     const uint64_t min_bytes = HEAD_BYTES + UNIT_BYTES_PER_COLUMN * t->schema.count;
     TALLY_SCOPED_ARROW_READER arrow = {0};
-    const tally_division d = {t->input[j->split].file,
-                              files,
-                              tally_max(j->unit_bytes, min_bytes),
-                              j->groups_files,
-                              &request,
-                              &arrow,
-                              .is_table = true,
-                              .keeps_text_whole = !j->divides_text,
-                              .encoding = TALLY_SPLIT_ENCODING(t->options, j->split)};
+    tally_division d = {t->input[j->split].file,
+                        files,
+                        tally_max(j->unit_bytes, min_bytes),
+                        j->groups_files,
+                        &request,
+                        &arrow,
+                        .is_table = true,
+                        .keeps_text_whole = !j->divides_text,
+                        .encoding = TALLY_SPLIT_ENCODING(t->options, j->split)};
 
-    if (!is_unlabeled) TALLY_TRY(tally_ranges_divide(out, &d));
+    if (!is_unlabeled) TALLY_TRY(tally_ranges_divide(&d, out));
     if (j->split == TALLY_TEST && !files && !t->options->test)
         TALLY_TRY(add_test_arrays(t, out));
     tally_strbuf_add(out, &is_unlabeled, 1);
