@@ -24,13 +24,8 @@ enum {
 /* The cells of one column that gave no value, or that suggest another kind. */
 typedef struct tally_csv_gaps {
     size_t missing;
-    char marker[TALLY_EXCERPT_MOST];   /* the first missing-value marker; "": none */
-    size_t words;                      /* in a numeric column of a training file */
-    char word[TALLY_EXCERPT_MOST];     /* the first of them */
-    tally_place place;                 /* where it is */
-    size_t unknown;                    /* categories that training did not have */
-    char category[TALLY_EXCERPT_MOST]; /* the first of them, or of the undated */
-    size_t unconverted; /* times whose hour on the clock of training is uncertain */
+    size_t words;   /* in a numeric column of a training file */
+    size_t unknown; /* categories that training did not have */
 
     /* What the column has had in a training file. */
     size_t numbers;                /* among categories */
@@ -41,6 +36,13 @@ typedef struct tally_csv_gaps {
     bool padded;                   /* there is a value like 02134, */
     bool abbreviations;            /* one like EU, */
     bool has_na;                   /* or an NA that was read as missing */
+
+    /* Private hosts exchange only the fields above. */
+    char marker[TALLY_EXCERPT_MOST];   /* the first missing-value marker; "": none */
+    char word[TALLY_EXCERPT_MOST];     /* the first of the words */
+    char category[TALLY_EXCERPT_MOST]; /* the first of the unknown, or of the undated */
+    tally_place place;                 /* of that word */
+    size_t unconverted; /* times whose hour on the clock of training is uncertain */
 } tally_csv_gaps;
 
 /* What becomes of the dates of a file if their order or their format is unknown. */
