@@ -89,7 +89,9 @@ tally_status tally_dense_table_find(tally_dense_table *t, const tally_source *s)
     TALLY_TRY(tally_cache_open(&cache, NULL));
     t->large_bytes = cache.min_bytes;
     t->is_local = tally_group_get()->local;
+    t->is_exact = s->schema && !*s->schema;
     if (s->schema) t->known = tally_arena_adopt(&t->memory, strdup(s->schema));
+    if (s->schema) t->known_json = json_loads(s->schema, 0, NULL);
     TALLY_TRY(hash_options(t, &s->ops->about));
     TALLY_TRY(tally_folder_has_arrays(o->train)
                   ? tally_parts_find(&t->files, paths, TALLY_TABLE_ARRAY_NAMES)
