@@ -9,9 +9,10 @@
 
 #include "data/tabular/sparse_scale.h"
 
+#include "base/allocation.h"
+#include "base/scalar.h"
 #include "data/blocks/hosts.h"
 #include "data/tabular/blocks/statistics.h"
-#include "data/tabular/sparse_sample.h"
 #include "data/units/ragged.h"
 
 #include <assert.h>
@@ -171,6 +172,93 @@ static void standardize(feature *f, double rows, double *from, double *by)
     *by = f->min < f->max ? sqrt(f->moments.variance) : 1;
 }
 
+/* ---- the quantiles of narrow data ---- */
+
+/* Evenly spaced training rows.  Each unit's summary has dense rows of doubles, with the label last.  The
+ * first holds its products. */
+typedef struct row_sample {
+    size_t rows;
+    double *columns;  /* `rows` values for each index, and then the labels */
+    double *products; /* for each index, the sum of value x label over all rows */
+} row_sample;
+
+enum { SAMPLE_ROWS = 1024 };
+
+/* The sampled rows before `row`.  They do not depend on how the data is divided into units. */
+static size_t count_sampled(uint64_t row, uint64_t rows)
+{
+    return tally_divide_up(row * tally_min(SAMPLE_ROWS, rows), rows);
+}
+
+static tally_status sample_unit(void *context, size_t unit, void *workspace,
+                                tally_unit_writer *to)
+{
+    const tally_sparse_split *train = *(const tally_sparse_split **)context;
+    const tally_store_index *index = tally_store_index_of(train->input.store);
+    const tally_unit_info *u = &index->unit[index->first_own + unit];
+    const size_t width = train->counts.indices + 1,
+                 before = count_sampled(u->first_row, index->rows),
+                 wanted = count_sampled(u->first_row + u->rows, index->rows) - before;
+    TALLY_SCOPED double *rows = tally_allocate((1 + wanted) * width, sizeof *rows);
+    size_t seen = 0, taken = 0;
+    tally_cursor c = {0};
+
+    (void)workspace;
+    if (!rows) return TALLY_FAIL(MEMORY, "no memory to scale %zu features", width);
+    for (size_t b = u->first_block; b < u->first_block + u->blocks; b++) {
+        TALLY_TRY(tally_store_seek_block(train->input.store, b, &c));
+        const uint32_t *id = c.array[TALLY_RAGGED_IDS].at;
+        const tally_real *value = c.array[TALLY_RAGGED_VALUES].at;
+        const double *label = c.array[TALLY_RAGGED_LABELS].at;
+
+        for (c.row = 0; c.row < c.array[TALLY_RAGGED_LABELS].bytes / sizeof *label;
+             c.row++) {
+            const tally_span span = tally_ragged_row(&c);
+            const bool takes =
+                taken < wanted &&
+                count_sampled(u->first_row + ++seen, index->rows) > before + taken;
+            double *row = takes ? rows + ++taken * width : NULL;
+
+            for (size_t k = span.first; k < span.first + span.count; k++) {
+                rows[id[k]] += (double)value[k] * label[c.row];
+                if (row) row[id[k]] = (double)value[k];
+            }
+            if (row) row[width - 1] = label[c.row];
+        }
+        tally_store_done_with(train->input.store, b);
+    }
+    tally_strbuf_add(tally_unit_summary(to), rows, (1 + taken) * width * sizeof *rows);
+    return TALLY_OK;
+}
+
+static size_t count_rows(const tally_unit_info *u, size_t width)
+{
+    return u->summary.n / sizeof(double) / tally_max(width, 1);
+}
+
+static tally_status merge_samples(row_sample *s, const tally_store_index *index,
+                                  tally_arena *memory, size_t width)
+{
+    const tally_unit_info *end = index->unit + index->units;
+    size_t next = 0;
+
+    for (const tally_unit_info *u = index->unit; u < end; u++)
+        s->rows += count_rows(u, width) - 1;
+    s->columns = tally_arena_allocate(memory, s->rows * width, sizeof *s->columns);
+    s->products = tally_arena_allocate(memory, width, sizeof *s->products);
+    TALLY_TRY(tally_arena_check(memory, "a sample of %zu features", width));
+    for (const tally_unit_info *u = index->unit; u < end; u++) {
+        const double *rows = (const void *)u->summary.at;
+
+        for (size_t i = 0; i < width; i++)
+            s->products[i] += rows[i];
+        for (size_t r = 1; r < count_rows(u, width); r++, next++)
+            for (size_t i = 0; i < width; i++)
+                s->columns[i * s->rows + next] = rows[r * width + i];
+    }
+    return TALLY_OK;
+}
+
 /* of: by index, with their zeros. */
 static tally_status fit_tails(tally_sparse_schema *schema,
                               const tally_sparse_split *train, const feature *of)
@@ -179,9 +267,18 @@ static tally_status fit_tails(tally_sparse_schema *schema,
     const size_t first = !schema->zero_based, end = train->counts.indices;
     const double rows = (double)train->counts.rows, mean = train->counts.target.mean;
     tally_sparse_scale *s = &schema->scale;
-    tally_sparse_sample sample;
-    tally_status status = tally_sparse_sample_draw(&sample, train);
+    TALLY_SCOPED_ARENA memory = {0};
+    tally_input input = train->input;
+    row_sample sample = {0};
 
+    input.store = NULL;
+    TALLY_TRY(tally_input_prepare(
+        &input, (tally_store_input){"sparse sample 2", sizeof(tally_real),
+                                    .build = sample_unit, .context = &train}));
+    const tally_status status =
+        merge_samples(&sample, tally_store_index_of(input.store), &memory, end + 1);
+
+    tally_block_store_close(input.store);
     for (size_t i = first; !status && i < end; i++) {
         const feature *f = &of[i];
         const tally_moments m = {rows,
@@ -204,7 +301,6 @@ static tally_status fit_tails(tally_sparse_schema *schema,
         s->by[i - first] = c.by;
         s->asinh[i - first] = true;
     }
-    tally_sparse_sample_close(&sample);
     return status;
 }
 
@@ -219,11 +315,8 @@ tally_status tally_sparse_scale_learn(tally_sparse_schema *schema,
     tally_sparse_scale *s = &schema->scale;
     tally_input input = train->input;
 
-    *s = (tally_sparse_scale){tally_allocate(n, sizeof *s->from),
-                              tally_allocate(n, sizeof *s->by),
-                              tally_allocate(n, sizeof *s->asinh)};
-    if (!of || !s->from || !s->by || !s->asinh)
-        return TALLY_FAIL(MEMORY, "no memory to scale %zu features", n);
+    if (!of) return TALLY_FAIL(MEMORY, "no memory to scale %zu features", n);
+    TALLY_TRY(tally_sparse_scale_open(s, n));
     input.store = NULL;
     TALLY_TRY(tally_input_prepare(
         &input, (tally_store_input){"sparse scale 1", sizeof(tally_real) + standardizes,

@@ -50,28 +50,23 @@ char *tally_sparse_print(const tally_sparse_schema *s)
     return json_dumps(json, JSON_COMPACT);
 }
 
-static tally_status read_numbers(const json_t *json, size_t n, double **to)
+tally_status tally_sparse_scale_open(tally_sparse_scale *s, size_t n)
 {
-    *to = tally_allocate(n, sizeof **to);
-    if (!*to) return TALLY_FAIL(MEMORY, "no memory for %zu features", n);
+    *s = (tally_sparse_scale){tally_allocate(n, sizeof *s->from),
+                              tally_allocate(n, sizeof *s->by),
+                              tally_allocate(n, sizeof *s->asinh)};
+    return s->from && s->by && s->asinh
+               ? TALLY_OK
+               : TALLY_FAIL(MEMORY, "no memory to scale %zu features", n);
+}
+
+static tally_status read_numbers(const json_t *json, size_t n, double *to)
+{
     if (json_array_size(json) != n)
         return TALLY_FAIL(FORMAT, "schema: %zu numbers for %zu features",
                           json_array_size(json), n);
     for (size_t i = 0; i < n; i++)
-        (*to)[i] = json_number_value(json_array_get(json, i));
-    return TALLY_OK;
-}
-
-static tally_status read_tails(const json_t *json, size_t n, bool **to)
-{
-    *to = tally_allocate(n, sizeof **to);
-    if (!*to) return TALLY_FAIL(MEMORY, "no memory for %zu features", n);
-    for (size_t i = 0; i < json_array_size(json); i++) {
-        const size_t feature = (size_t)json_integer_value(json_array_get(json, i));
-
-        if (feature >= n) return TALLY_FAIL(FORMAT, "schema: no feature %zu", feature);
-        (*to)[feature] = true;
-    }
+        to[i] = json_number_value(json_array_get(json, i));
     return TALLY_OK;
 }
 
@@ -90,6 +85,7 @@ tally_status tally_sparse_parse(tally_sparse_schema *s, const char *text)
     json_auto_t *json = json_loads(text, 0, &error);
     json_int_t n = json_integer_value(json_object_get(json, "features"));
     const json_t *from = json_object_get(json, "from");
+    const json_t *tails = json_object_get(json, "asinh");
 
     if (!json) return TALLY_FAIL(FORMAT, "schema: %s", error.text);
     if (n < 1 || n > INT32_MAX)
@@ -101,9 +97,16 @@ tally_status tally_sparse_parse(tally_sparse_schema *s, const char *text)
                   ? tally_column_parse(&s->target, json_object_get(json, "label"))
                   : read_classes(json_object_get(json, "classes"), &s->target.words));
     if (!from) return TALLY_OK;
-    TALLY_TRY(read_numbers(from, s->features, &s->scale.from));
-    TALLY_TRY(read_tails(json_object_get(json, "asinh"), s->features, &s->scale.asinh));
-    return read_numbers(json_object_get(json, "by"), s->features, &s->scale.by);
+    TALLY_TRY(tally_sparse_scale_open(&s->scale, s->features));
+    TALLY_TRY(read_numbers(from, s->features, s->scale.from));
+    for (size_t i = 0; i < json_array_size(tails); i++) {
+        const size_t feature = (size_t)json_integer_value(json_array_get(tails, i));
+
+        if (feature >= s->features)
+            return TALLY_FAIL(FORMAT, "schema: no feature %zu", feature);
+        s->scale.asinh[feature] = true;
+    }
+    return read_numbers(json_object_get(json, "by"), s->features, s->scale.by);
 }
 
 void tally_sparse_schema_close(tally_sparse_schema *s)

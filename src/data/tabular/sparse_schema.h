@@ -16,6 +16,9 @@ typedef struct tally_sparse_scale {
     bool *asinh;       /* owned: the result becomes its inverse hyperbolic sine */
 } tally_sparse_scale;
 
+/* Allocates zeroed arrays for n features, which tally_sparse_schema_close frees. */
+tally_status tally_sparse_scale_open(tally_sparse_scale *s, size_t n);
+
 typedef struct tally_sparse_schema {
     size_t features;
     bool zero_based;
