@@ -95,15 +95,6 @@ static tally_span own_rows(const tally_sampler *p, uint64_t step, size_t owner)
     return (tally_span){first, count - first < p->batch ? count - first : p->batch};
 }
 
-static uint64_t count_own_rows(const tally_sampler *p, uint64_t step)
-{
-    uint64_t sum = 0;
-
-    for (int rank = 0; rank < p->size; rank++)
-        sum += own_rows(p, step, (size_t)rank).count;
-    return sum;
-}
-
 /* ---- rows that are dealt in each step ---- */
 
 /* Positions [first, first + count) in a permutation of rows [from, from + rows). */
@@ -118,8 +109,9 @@ static uint64_t begin_of(uint64_t n, uint64_t k, uint64_t steps)
     return n / steps * k + tally_min(k, n % steps);
 }
 
-static draw draw_own(const tally_sampler *p, uint64_t step, int rank, uint64_t joined)
+static draw draw_own(const tally_sampler *p, uint64_t step, int rank)
 {
+    const uint64_t joined = tally_max(p->joined, 1);
     tally_span own = tally_shard(p->train_count, rank, p->size);
     uint64_t steps = tally_sampler_steps(p), k = step % steps;
     draw d = {.from = own.first, .rows = own.count};
@@ -136,23 +128,21 @@ static draw draw_own(const tally_sampler *p, uint64_t step, int rank, uint64_t j
 }
 
 /* What all ranks take together. */
-static draw draw_all(const tally_sampler *p, uint64_t step, uint64_t joined)
+static draw draw_all(const tally_sampler *p, uint64_t step)
 {
     uint64_t together = p->batch * (uint64_t)p->size, steps = tally_sampler_steps(p);
     draw d = {.rows = p->train_count,
               .first = p->anew ? 0 : step % steps * together,
               .permutation = p->anew ? step : step / steps};
 
-    d.count = tally_min(d.rows - d.first, joined * together);
+    d.count = tally_min(d.rows - d.first, tally_max(p->joined, 1) * together);
     return d;
 }
 
 static draw draw_of(const tally_sampler *p, uint64_t step, int rank)
 {
-    uint64_t joined = p->joined ? p->joined : 1;
-
-    if (p->owned) return draw_own(p, step, rank, joined);
-    draw d = draw_all(p, step, joined);
+    if (p->owned) return draw_own(p, step, rank);
+    draw d = draw_all(p, step);
     tally_span mine = tally_shard(d.count, rank, p->size);
 
     d.first += mine.first;
@@ -178,7 +168,7 @@ static shuffle_batch batch_of(const tally_sampler *p, uint64_t step, int rank)
             step / steps, own.first, own.count, {0, own.count}
         };
     }
-    const draw d = draw_all(p, step, 1);
+    const draw d = draw_all(p, step);
     const uint64_t each = p->batch * (p->joined ? p->joined : 1);
 
     return (shuffle_batch){
@@ -212,12 +202,13 @@ uint64_t tally_sampler_count(const tally_sampler *p, uint64_t step, int rank)
 
 uint64_t tally_sampler_global(const tally_sampler *p, uint64_t step)
 {
-    if (tally_sampler_is_partitioned(p)) return count_own_rows(p, step);
+    const bool is_partitioned = tally_sampler_is_partitioned(p);
     uint64_t sum = 0;
 
-    if (!p->owned) return draw_all(p, step, p->joined ? p->joined : 1).count;
+    if (!is_partitioned && !p->owned) return draw_all(p, step).count;
     for (int r = 0; r < p->size; r++)
-        sum += draw_of(p, step, r).count;
+        sum += is_partitioned ? own_rows(p, step, (size_t)r).count
+                              : draw_own(p, step, r).count;
     return sum;
 }
 
@@ -274,7 +265,7 @@ size_t tally_sampler_train(const tally_sampler *p, uint64_t step, int rank,
 void tally_sampler_span(const tally_sampler *p, uint64_t step, tally_span positions,
                         uint64_t *rows)
 {
-    draw d = draw_all(p, step, p->joined ? p->joined : 1);
+    draw d = draw_all(p, step);
 
     assert(!tally_sampler_is_partitioned(p) && !p->owned &&
            positions.first + positions.count <= d.count);
@@ -289,24 +280,15 @@ void tally_sampler_span(const tally_sampler *p, uint64_t step, tally_span positi
     take_rows(p, d, rows);
 }
 
-static uint64_t split_count(const tally_sampler *p, tally_split split)
-{
-    switch (split) {
-    case TALLY_TRAIN:
-        return p->train_count;
-    case TALLY_VALIDATE:
-        return p->validate_count;
-    case TALLY_TEST:
-        return p->test_count;
-    }
-    return 0;
-}
-
 static tally_span share_of(const tally_sampler *p, tally_split split, int rank)
 {
+    const uint64_t count[] = {[TALLY_TRAIN] = p->train_count,
+                              [TALLY_VALIDATE] = p->validate_count,
+                              [TALLY_TEST] = p->test_count};
+
     return tally_sampler_order(p)
                ? tally_order_share(p->shards->order, split, rank, p->size)
-               : tally_shard(split_count(p, split), rank, p->size);
+               : tally_shard(count[split], rank, p->size);
 }
 
 uint64_t tally_sampler_share(const tally_sampler *p, tally_split split, int rank)

@@ -115,16 +115,10 @@ tally_status tally_source_open(tally_source *s, const char *spec)
 
 bool tally_source_lends(const char *spec)
 {
-    const tally_about *about;
-    size_t length = strcspn(spec, ":");
+    const tally_source_ops *ops =
+        (const void *)tally_spec_member(&tally_source_family, spec);
 
-    for (size_t i = 0; (about = tally_family_at(&tally_source_family, i)); i++) {
-        const tally_source_ops *ops = (const void *)about;
-
-        if (strlen(about->name) == length && strncmp(spec, about->name, length) == 0)
-            return ops->lend != NULL;
-    }
-    return false;
+    return ops && ops->lend;
 }
 
 static char *lend(const tally_source *s, const char *spec)
