@@ -38,39 +38,34 @@
 
 static const char tables[] = ".csv .tsv .npy";
 
-static tally_status detect_folder(const char *path, tally_data_hint hint,
-                                  const char **source)
+static const char *detect_folder(const char *path, tally_data_hint hint)
 {
-    char plain[TALLY_PATH_MOST], packed[TALLY_PATH_MOST];
+    const bool is_idx = tally_exists_in(path, "train-images-idx3-ubyte") ||
+                        tally_exists_in(path, "train-images-idx3-ubyte.gz");
 
-    TALLY_TRY(tally_path(plain, "%s/train-images-idx3-ubyte", path));
-    TALLY_TRY(tally_path(packed, "%s.gz", plain));
-    *source = tally_file_exists(plain) || tally_file_exists(packed) ? "idx:dir"
-              : hint == TALLY_HINT_NONE && !tally_folder_has_examples(path, false) &&
-                      tally_folder_has_parts(path, TALLY_LIBSVM_EXTENSIONS)
-                  ? "libsvm:train"
-              : hint == TALLY_HINT_TABLE && tally_folder_has_examples(path, true)
-                  ? "csv:train"
-              : hint == TALLY_HINT_EXAMPLES || tally_folder_has_examples(path, false)
-                  ? "jsonl:train"
-              : tally_folder_has_arrays(path) ? "csv:train"
-                                              : "pictures:dir";
-    return TALLY_OK;
+    return is_idx ? "idx:dir"
+           : hint == TALLY_HINT_NONE && !tally_folder_has_examples(path, false) &&
+                   tally_folder_has_parts(path, TALLY_LIBSVM_EXTENSIONS)
+               ? "libsvm:train"
+           : hint == TALLY_HINT_TABLE && tally_folder_has_examples(path, true)
+               ? "csv:train"
+           : hint == TALLY_HINT_EXAMPLES || tally_folder_has_examples(path, false)
+               ? "jsonl:train"
+           : tally_folder_has_arrays(path) ? "csv:train"
+                                           : "pictures:dir";
 }
 
 static tally_status detect_archive(const char *path, const char **source)
 {
-    tally_npz archive = {0};
+    __attribute__((cleanup(tally_npz_close))) tally_npz archive = {0};
     tally_npy array;
-    bool is_graph = false;
-    tally_status status = tally_npz_read(&archive, path);
+    bool is_graph;
 
-    if (!status) status = tally_npz_find(&archive, "adj_indptr", &array, &is_graph);
-    if (!status && !is_graph)
-        status = tally_npz_find(&archive, "edge_index", &array, &is_graph);
-    tally_npz_close(&archive);
+    TALLY_TRY(tally_npz_read(&archive, path));
+    TALLY_TRY(tally_npz_find(&archive, "adj_indptr", &array, &is_graph));
+    if (!is_graph) TALLY_TRY(tally_npz_find(&archive, "edge_index", &array, &is_graph));
     *source = is_graph ? "graph:file" : "csv:train";
-    return status;
+    return TALLY_OK;
 }
 
 /* Moves *at past a run of these characters, and returns whether there was one. */
@@ -168,7 +163,7 @@ tally_status tally_source_detect(const char *path, tally_data_hint hint,
              tally_path_has_tokens(path))
         source = "tokenized:train";
     else if (tally_is_directory(path))
-        TALLY_TRY(detect_folder(path, hint, &source));
+        source = detect_folder(path, hint);
     else
         TALLY_TRY(detect_file(path, hint, encoding, &source));
     int length = snprintf(spec, most, "%s=%s%s%s", source, quoted ? "(" : "", path,

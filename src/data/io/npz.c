@@ -186,13 +186,11 @@ tally_status tally_npz_unpack(tally_npz *z, const char *name, const uint8_t *byt
 
 tally_status tally_npz_read(tally_npz *z, const char *path)
 {
-    tally_data_file file = {0};
-    tally_status status = tally_data_file_read(&file, path);
+    __attribute__((cleanup(tally_data_file_close))) tally_data_file file = {0};
 
     *z = (tally_npz){0};
-    if (!status) status = tally_npz_unpack(z, path, file.bytes, file.count);
-    tally_data_file_close(&file);
-    return status;
+    TALLY_TRY(tally_data_file_read(&file, path));
+    return tally_npz_unpack(z, path, file.bytes, file.count);
 }
 
 void tally_npz_close(tally_npz *z)

@@ -46,38 +46,31 @@ json_t *tally_shared_array_export(const tally_shared_array *p)
                      (json_int_t)p->bytes);
 }
 
-static tally_status check_identity(int file, const json_t *handle, const char *path)
+tally_status tally_shared_array_attach(tally_shared_array *p, json_t *handle)
 {
-    json_int_t number = json_integer_value(json_object_get(handle, "number"));
-    json_int_t bytes = json_integer_value(json_object_get(handle, "bytes"));
+    json_int_t process = 0, descriptor = 0, number = 0, bytes = 0;
     struct stat info;
-
-    if (fstat(file, &info) != 0)
-        return TALLY_FAIL(FILE, "cannot read %s: %s", path, strerror(errno));
-    if ((json_int_t)info.st_ino != number || bytes <= 0 ||
-        (json_int_t)info.st_size < bytes)
-        return TALLY_FAIL(
-            FILE, "%s is not the array that another rank on this machine shared", path);
-    return TALLY_OK;
-}
-
-tally_status tally_shared_array_attach(tally_shared_array *p, const json_t *handle)
-{
     char path[64];
 
-    snprintf(path, sizeof path, "/proc/%lld/fd/%lld",
-             (long long)json_integer_value(json_object_get(handle, "process")),
-             (long long)json_integer_value(json_object_get(handle, "file")));
-    int file = open(path, O_RDONLY | O_CLOEXEC);
+    json_unpack(handle, "{s:I, s:I, s:I, s:I}", "process", &process, "file",
+                &descriptor, "number", &number, "bytes", &bytes);
+    snprintf(path, sizeof path, "/proc/%lld/fd/%lld", process, descriptor);
+    const int file = open(path, O_RDONLY | O_CLOEXEC);
+
     if (file < 0) return TALLY_FAIL(FILE, "cannot open %s: %s", path, strerror(errno));
-    tally_status status = check_identity(file, handle, path);
-    size_t bytes = (size_t)json_integer_value(json_object_get(handle, "bytes"));
-    void *at = status ? MAP_FAILED : mmap(NULL, bytes, PROT_READ, MAP_SHARED, file, 0);
-    if (!status && at == MAP_FAILED)
-        status = TALLY_FAIL_ERRNO(errno, "cannot map %s", path);
+    const bool is_same = fstat(file, &info) == 0 && (json_int_t)info.st_ino == number &&
+                         bytes > 0 && info.st_size >= bytes;
+    void *at =
+        is_same ? mmap(NULL, (size_t)bytes, PROT_READ, MAP_SHARED, file, 0) : NULL;
+    const int error = errno;
+
     close(file);
-    if (!status) *p = (tally_shared_array){.at = at, .bytes = bytes};
-    return status;
+    if (!is_same)
+        return TALLY_FAIL(
+            FILE, "%s is not the array that another rank on this machine shared", path);
+    if (at == MAP_FAILED) return TALLY_FAIL_ERRNO(error, "cannot map %s", path);
+    *p = (tally_shared_array){.at = at, .bytes = (size_t)bytes};
+    return TALLY_OK;
 }
 
 void tally_shared_array_close(tally_shared_array *p)

@@ -25,7 +25,7 @@ json_t *tally_shared_array_export(const tally_shared_array *p);
 
 /* Maps another process's array read-only.  Returns TALLY_FILE if it is unreachable, for
  * example from another container. */
-tally_status tally_shared_array_attach(tally_shared_array *p, const json_t *handle);
+tally_status tally_shared_array_attach(tally_shared_array *p, json_t *handle);
 
 void tally_shared_array_close(tally_shared_array *p);
 
