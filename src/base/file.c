@@ -16,6 +16,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -136,8 +137,7 @@ static tally_status read_open(int descriptor, const char *path, size_t most,
     TALLY_TRY(measure(descriptor, path, most, n));
     *bytes = tally_memory_allows(*n) ? malloc(*n + 1) : NULL;
     if (!*bytes) return TALLY_FAIL(MEMORY, "no memory for %s of %zu bytes", path, *n);
-    TALLY_TRY(read_all(descriptor, path, *bytes, *n));
-    return TALLY_OK;
+    return read_all(descriptor, path, *bytes, *n);
 }
 
 tally_status tally_file_read(const char *path, size_t most, char **bytes, size_t *n)
@@ -192,23 +192,21 @@ tally_status tally_directory_sync(const char *path)
     return TALLY_OK;
 }
 
-/* The directory that a path is in. */
-static tally_status find_above(char *to, const char *path)
+/* Syncs the directory that a path is in. */
+static tally_status sync_above(const char *path)
 {
-    const char *slash = strrchr(path, '/');
+    char copy[TALLY_PATH_MOST];
 
-    if (!slash) return tally_path(to, ".");
-    return tally_path(to, "%.*s", slash == path ? 1 : (int)(slash - path), path);
+    TALLY_TRY(tally_path(copy, "%s", path));
+    return tally_directory_sync(dirname(copy));
 }
 
 static tally_status make_one(const char *path)
 {
-    char above[TALLY_PATH_MOST];
     struct stat facts;
 
     if (mkdir(path, 0777) == 0) {
-        TALLY_TRY(find_above(above, path));
-        const tally_status status = tally_directory_sync(above);
+        const tally_status status = sync_above(path);
 
         if (status) rmdir(path); /* so that a retry repeats the fsync */
         return status;
@@ -233,8 +231,7 @@ static tally_status make_all(const char *path)
         TALLY_TRY(make_one(part));
         *slash = '/';
     }
-    TALLY_TRY(make_one(part));
-    return TALLY_OK;
+    return make_one(part);
 }
 
 tally_status tally_directory_make(const char *path)
@@ -264,17 +261,11 @@ static tally_status write_all(const char *path, const tally_file_piece *pieces,
 /* Renames `fresh` to `path`, or removes it if writing it has ended with a failure. */
 static tally_status publish(tally_status status, const char *fresh, const char *path)
 {
-    char above[TALLY_PATH_MOST];
-
     if (!status && rename(fresh, path) != 0)
         status = TALLY_FAIL_ERRNO(errno, "cannot rename %s to %s", fresh, path);
-    if (status) {
-        unlink(fresh);
-        return status;
-    }
-    TALLY_TRY(find_above(above, path));
-    TALLY_TRY(tally_directory_sync(above));
-    return TALLY_OK;
+    if (!status) return sync_above(path);
+    unlink(fresh);
+    return status;
 }
 
 tally_status tally_file_replace_pieces(const char *path, const char *fresh,
@@ -292,8 +283,7 @@ tally_status tally_file_replace(const char *path, const char *text, size_t n)
     char fresh[TALLY_PATH_MOST];
 
     TALLY_TRY(tally_path(fresh, "%s.new", path));
-    TALLY_TRY(tally_file_replace_pieces(path, fresh, &(tally_file_piece){text, n}, 1));
-    return TALLY_OK;
+    return tally_file_replace_pieces(path, fresh, &(tally_file_piece){text, n}, 1);
 }
 
 static tally_status copy_open(int descriptor, const char *from, size_t most,

@@ -69,11 +69,14 @@ static _Atomic uint64_t marked_left = UINT64_MAX, marked_hard_left = UINT64_MAX;
 
 /* Reads the number after `key` at the start of a line; false if there is none
  * ("max"). */
-static bool read_number(const char *path, const char *key, uint64_t *number)
+static bool read_number(const char *folder, const char *name, const char *key,
+                        uint64_t *number)
 {
-    char line[256];
+    char path[PATH], line[256];
     size_t length = strlen(key);
     bool found = false;
+
+    snprintf(path, sizeof path, "%s/%s", folder, name);
     FILE *file = fopen(path, "re");
 
     while (file && !found && fgets(line, sizeof line, file))
@@ -84,51 +87,46 @@ static bool read_number(const char *path, const char *key, uint64_t *number)
 }
 
 /* The sum of those values in a memory.stat; the keys end with NULL. */
-static uint64_t sum_of(const char *path, const char *const *keys)
+static uint64_t sum_of(const char *folder, const char *const *keys)
 {
     uint64_t sum = 0, bytes;
 
     for (; *keys; keys++)
-        if (read_number(path, *keys, &bytes)) sum += bytes;
+        if (read_number(folder, "memory.stat", *keys, &bytes)) sum += bytes;
     return sum;
 }
 
 static uint64_t group_bytes(const char *folder, const file_names *n, memory_quantity q)
 {
-    char path[PATH];
     uint64_t limit, used = 0, bytes;
 
-    snprintf(path, sizeof path, "%s/%s", folder, n->limit);
-    if (!read_number(path, "", &limit)) return UINT64_MAX;
-    snprintf(path, sizeof path, "%s/%s", folder, n->usage);
-    if (q == MEMORY_LEFT || q == MEMORY_HARD_LEFT) read_number(path, "", &used);
-    snprintf(path, sizeof path, "%s/memory.stat", folder);
+    if (!read_number(folder, n->limit, "", &limit)) return UINT64_MAX;
+    if (q == MEMORY_LEFT || q == MEMORY_HARD_LEFT)
+        read_number(folder, n->usage, "", &used);
     /* Version 1 reports the limit of ancestors that a container cannot see. */
-    if (n == &version_1 && read_number(path, "hierarchical_memory_limit ", &bytes) &&
+    if (n == &version_1 &&
+        read_number(folder, "memory.stat", "hierarchical_memory_limit ", &bytes) &&
         bytes < limit)
         limit = bytes;
     if (q == MEMORY_HARD_LEFT && n == &version_1)
-        used = sum_of(path, version_1_anonymous);
+        used = sum_of(folder, version_1_anonymous);
     else if (used)
-        used -= tally_min(sum_of(path, n->reclaimable), used);
+        used -= tally_min(sum_of(folder, n->reclaimable), used);
     return limit > used ? limit - used : 0;
 }
 
 /* Version 2 limits the swap, and version 1 memory and swap together. */
 static void limit_swap(search *s, const char *folder, bool unified)
 {
-    char path[PATH];
+    const char *name = unified ? "memory.swap.max" : "memory.memsw.limit_in_bytes";
     uint64_t limit;
 
-    snprintf(path, sizeof path, "%s/%s", folder,
-             unified ? "memory.swap.max" : "memory.memsw.limit_in_bytes");
-    if (!read_number(path, "", &limit)) return;
+    if (!read_number(folder, name, "", &limit)) return;
     if (unified) {
         s->swap = tally_min(s->swap, limit);
         return;
     }
-    snprintf(path, sizeof path, "%s/memory.stat", folder);
-    limit -= tally_min(sum_of(path, version_1_anonymous), limit);
+    limit -= tally_min(sum_of(folder, version_1_anonymous), limit);
     s->with_swap = tally_min(s->with_swap, limit);
 }
 
@@ -143,11 +141,9 @@ static void visit_group(void *context, const char *folder, bool unified)
 
 static uint64_t meminfo_bytes(const char *root, const char *key, uint64_t otherwise)
 {
-    char path[PATH];
     uint64_t kib;
 
-    snprintf(path, sizeof path, "%s/proc/meminfo", root);
-    return read_number(path, key, &kib) ? 1024 * kib : otherwise;
+    return read_number(root, "proc/meminfo", key, &kib) ? 1024 * kib : otherwise;
 }
 
 static uint64_t saturated_sum(uint64_t a, uint64_t b)
