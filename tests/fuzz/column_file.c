@@ -1,7 +1,6 @@
 /* column_file.c — any bytes as a column file: every value that is read can be printed. */
 
-#include "data/rows/column_file.h"
-
+#include "data/rows/arrow.h"
 #include "fuzz.h"
 #include "input_file.h"
 

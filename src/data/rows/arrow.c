@@ -3,7 +3,6 @@
 #include "data/rows/arrow.h"
 
 #include "data/json.h"
-#include "data/rows/column_file.h"
 #include "data/rows/partitions.h"
 
 #include <pthread.h>

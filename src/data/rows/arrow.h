@@ -140,4 +140,15 @@ static inline tally_passage tally_arrow_bytes(const tally_arrow_column *c, size_
 #define TALLY_SCOPED_ARROW_READER                                                      \
     __attribute__((cleanup(tally_arrow_close))) tally_arrow_reader
 
+/* ---- column_file.c: the files in which the Python package stores a table ---- */
+
+#define TALLY_COLUMN_FILE_MAGIC "\x93TALLY"
+
+/* *footer <- the columns and groups of a file, which the caller releases; NULL if the file has another
+ * format.  Returns TALLY_FILE, TALLY_FORMAT or TALLY_MEMORY. */
+tally_status tally_column_file_open(const char *path, json_t **footer);
+
+/* Makes a group the current batch of r, whose schema is the footer and whose groups are listed. */
+tally_status tally_column_file_read(tally_arrow_reader *r, size_t group);
+
 #endif

@@ -9,8 +9,7 @@
 #include "data/io/file.h"
 #include "data/io/file_name.h"
 #include "data/io/stream.h"
-#include "data/rows/column_file.h"
-#include "data/rows/table_log.h"
+#include "data/rows/arrow.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -5,6 +5,8 @@
 
 #include "data/rows/files.h"
 
+#include <jansson.h>
+
 #define TALLY_RARE_PARQUET_EXTENSIONS                                                  \
     ".parq .parquet.snappy .parquet.br .parquet.brotli"
 
@@ -26,5 +28,12 @@ void tally_listing_close(tally_listing *l);
 tally_status tally_file_list_match(tally_file_list *l, const char *pattern);
 
 #define TALLY_SCOPED_LISTING __attribute__((cleanup(tally_listing_close))) tally_listing
+
+/* ---- table_log.c: formats in which a log says which files are current ---- */
+
+/* If the folder is a Delta table, *files <- an array of the paths of its current
+ * files from there, which the caller releases; otherwise NULL.  is_top: the folder may also be a
+ * partition of a table.  Returns TALLY_UNSUPPORTED for a table whose log cannot be read. */
+tally_status tally_table_log_read(const char *folder, bool is_top, json_t **files);
 
 #endif

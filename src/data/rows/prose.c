@@ -3,9 +3,8 @@
  * Sentences contain commas, and any row of them could be a header, so column names decide
  * before the shape of the rows does.  A single column has the separator '\n'. */
 
-#include "data/rows/prose.h"
-
 #include "data/io/file_name.h"
+#include "data/tabular/csv/dialect.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -71,4 +71,12 @@ void tally_row_reader_close(tally_row_reader *r);
 #define TALLY_SCOPED_ROW_READER                                                        \
     __attribute__((cleanup(tally_row_reader_close))) tally_row_reader
 
+/* ---- arrow_rows.c: the part for Parquet and Arrow files ---- */
+
+tally_status tally_arrow_rows_open(tally_row_reader *r, const char *path);
+tally_status tally_arrow_rows_next(tally_row_reader *r, bool *found);
+
+/* *object <- the current row, which the caller releases also after a failure. */
+tally_status tally_arrow_rows_object(const tally_row_reader *r, json_t **object);
+
 #endif

@@ -3,10 +3,9 @@
  * Their folders also hold deleted and uncommitted rows.  The current snapshot of Iceberg is known
  * only to its catalog, and Hudi and Paimon merge files when they are read. */
 
-#include "data/rows/table_log.h"
-
 #include "base/file.h"
 #include "data/python/python.h"
+#include "data/rows/listing.h"
 
 #include <dirent.h>
 #include <fnmatch.h>

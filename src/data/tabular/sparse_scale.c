@@ -7,12 +7,11 @@
  * A feature that is the same in all rows is divided by 1.  The statistics are the summaries of a
  * second store, without blocks, so each rank reads only the rows that it has prepared. */
 
-#include "data/tabular/sparse_scale.h"
-
 #include "base/allocation.h"
 #include "base/scalar.h"
 #include "data/blocks/hosts.h"
 #include "data/tabular/blocks/statistics.h"
+#include "data/tabular/sparse_split.h"
 #include "data/units/ragged.h"
 
 #include <assert.h>

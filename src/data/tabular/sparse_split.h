@@ -6,6 +6,7 @@
 #define TALLY_DATA_TABULAR_SPARSE_SPLIT_H
 
 #include "data/tabular/labels.h"
+#include "data/tabular/sparse_schema.h"
 #include "data/units/input.h"
 #include "data/units/moments.h"
 
@@ -36,5 +37,9 @@ tally_status tally_sparse_split_classes(const tally_sparse_split *p,
 
 /* Continues *hash with the text of each file. */
 tally_status tally_sparse_split_hash_text(const tally_sparse_split *p, uint64_t *hash);
+
+/* sparse_scale.c: fills schema->scale, for a tally_table_scale other than none.  Collective. */
+tally_status tally_sparse_scale_learn(tally_sparse_schema *schema,
+                                      const tally_sparse_split *train, int scale);
 
 #endif

@@ -13,7 +13,7 @@
 #include "data/note.h"
 #include "data/source.h"
 #include "data/sparse_rows.h"
-#include "data/tabular/sparse_scale.h"
+#include "data/tabular/sparse_split.h"
 #include "data/units/ragged.h"
 #include "kernels/vector/elementary.h"
 

@@ -13,7 +13,7 @@
 #include "base/text.h"
 #include "data/io/file_name.h"
 #include "data/json.h"
-#include "data/rows/arrow_rows.h"
+#include "data/rows/rows.h"
 
 #include <ctype.h>
 #include <errno.h>
