@@ -97,9 +97,3 @@ tally_status tally_unpacker_read(tally_unpacker *u, uint8_t *to, size_t most,
     return tally_unpack_check(u->name, tally_archive_position(&u->archive),
                               u->unpacked);
 }
-
-void tally_unpacker_close(tally_unpacker *u)
-{
-    tally_archive_close(&u->archive);
-    *u = (tally_unpacker){0};
-}

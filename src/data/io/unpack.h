@@ -19,14 +19,12 @@ typedef struct tally_unpacker {
 } tally_unpacker;
 
 /* file: a regular file, borrowed, which is read from its start.  Returns TALLY_FORMAT if it
- * is damaged, has no or several files, or is a document such as a workbook.  Close u also
- * after a failure. */
+ * is damaged, has no or several files, or is a document such as a workbook.  Close
+ * u->archive also after a failure. */
 tally_status tally_unpacker_open(tally_unpacker *u, int file, const char *name);
 
 /* *got is less than `most` only at the end, where checksums have been verified. */
 tally_status tally_unpacker_read(tally_unpacker *u, uint8_t *to, size_t most,
                                  size_t *got);
-
-void tally_unpacker_close(tally_unpacker *u);
 
 #endif

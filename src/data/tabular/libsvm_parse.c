@@ -130,14 +130,13 @@ static tally_status read_line(cursor *c)
     char word[TALLY_WORD_MOST];
     size_t next = 0;
     double label;
-    bool first = true;
 
     while (c->p < c->end && is_blank(*c->p))
         c->p++;
     if (c->p == c->end || *c->p == '#') return TALLY_OK; /* no row */
     TALLY_TRY(check_bytes(c));
     TALLY_TRY(read_label(c, &label));
-    for (;; first = false) {
+    for (bool first = true;; first = false) {
         while (c->p < c->end && is_blank(*c->p))
             c->p++;
         if (c->p == c->end || *c->p == '#') break;

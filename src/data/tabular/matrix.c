@@ -305,9 +305,8 @@ int tally_real_print(char text[TALLY_REAL_TEXT_MAX], double value, bool single)
     for (int digits = single ? 6 : 15; digits <= 17; digits++) {
         n = snprintf(text, TALLY_REAL_TEXT_MAX, "%.*g", digits, value);
         double again = strtod(text, NULL);
-        if (isnan(value) ||
-            !(single ? (float)again < (float)value || (float)again > (float)value
-                     : again < value || again > value))
+        if (single ? !islessgreater((float)again, (float)value)
+                   : !islessgreater(again, value))
             break;
     }
     return n;

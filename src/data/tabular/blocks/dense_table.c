@@ -120,14 +120,6 @@ bool tally_dense_table_is_unlabeled(const tally_dense_table *t, tally_split spli
     return l->count > 0;
 }
 
-void tally_dense_table_note_unlabeled(const tally_dense_table *t, tally_split split,
-                                      tally_source *s)
-{
-    tally_text_append(s->note, sizeof s->note, &(size_t){strlen(s->note)},
-                      "; without labels, and left for tally predict: %s",
-                      *tally_dense_table_files(t, split)->path);
-}
-
 tally_status tally_dense_table_advise(const tally_dense_table *t, tally_split split,
                                       tally_status status)
 {
