@@ -161,3 +161,27 @@ def test_perturbed_weights_and_renormalized_rows_may_differ():
             model(torch.tensor([RANK])).sum().backward()
             optimizer.step()
         wrapper.close()
+
+
+class Lookup(nn.Module):
+    def __init__(self, function, width):
+        super().__init__()
+        self.function, self.table, self.bias = function, nn.Parameter(torch.ones(SIZE, width)), nn.Parameter(torch.ones(width))
+
+    def forward(self, rows):
+        return self.function(rows, self.table, max_norm=.1) + self.bias
+
+
+def test_rows_that_a_function_renormalizes_may_differ():
+    functions = nn.functional.embedding, nn.functional.embedding_bag
+    for width, (kind, function, rate) in enumerate(itertools.product(("optimizer", "ddp"), functions, (1, 2)), 11):
+        model, optimizer, wrapper = wrap(kind, Lookup(function, width))
+        for _ in range(11):
+            optimizer.zero_grad()
+            model(torch.tensor([[RANK]])).sum().backward()
+            optimizer.step()
+        optimizer.param_groups[0]["lr"] *= rate if IS_LAST else 1
+        model(torch.tensor([[RANK]])).sum().backward()
+        optimizer.step()
+        with raises("first in bias") if rate > 1 else contextlib.nullcontext():
+            wrapper.close()

@@ -8,7 +8,6 @@ a program may finally load another model on one rank.
 from __future__ import annotations
 
 import functools
-import gc
 import importlib
 import pathlib
 import re
@@ -23,10 +22,14 @@ from tally._dist_optimizer import unopened
 from tally._library import LIBRARY, TallyError
 from tally.torch._consensus import compare
 from tally.torch._method import REAL_DTYPE
+from tally.torch._torch_internals import patch
 from tally.torch._wrappers._shard import checksum_of
 
 _FIRST, _EVERY, _SAMPLED_TENSORS, _SAMPLED_VALUES = 10, 100, 8, 128
 _checks: weakref.WeakKeyDictionary[Any, ReplicaCheck] = weakref.WeakKeyDictionary()
+# Embedding tables with max_norm, in which a forward pass changes the rows that this rank looks up.  They are known by their
+# shapes, because torch.compile calls the function with a placeholder.
+_renormalized: set[tuple[int, ...]] = set()
 
 
 def check_of(reducer: Any, model: Any = None) -> ReplicaCheck:
@@ -47,17 +50,12 @@ def watch_optimizers() -> None:
         importlib.import_module("torch.optim.optimizer").register_optimizer_step_post_hook(torch.compiler.disable(_after_any_step))
 
 
-def _renormalized(model: Any) -> set[int]:
-    """The forward pass changes those rows of these tables that this rank looks up.  Without a module, all tables are found."""
-    kinds = torch.nn.Embedding, torch.nn.EmbeddingBag
-    for kind in (classes := list(kinds)):
-        classes += kind.__subclasses__()
-    layers = model.modules() if isinstance(model, torch.nn.Module) else (o for o in gc.get_referrers(*classes) if type(o) in classes)
-    return {id(p) for layer in layers if getattr(layer, "max_norm", None) for p in layer.parameters(False)}
+def _renormalize(original: Any, table: torch.Tensor, *args: Any, **kwargs: Any) -> Any:
+    _renormalized.add(tuple(map(int, table.shape)))
+    return original(table, *args, **kwargs)
 
 
-def _split(sample: Any) -> dict[str, torch.Tensor]:
-    return dict(zip(sample[0], sample[1].split(list(sample[0].values())))) if sample else {}
+patch(torch, "embedding_renorm_", _renormalize)
 
 
 class ReplicaCheck:
@@ -68,7 +66,9 @@ class ReplicaCheck:
     def __init__(self, reducer: Any, model: Any) -> None:
         self._comm, self._reducer, self._is_mixed = reducer.comm, weakref.ref(reducer), False
         self._steps = self._updated = 0  # the reductions: in all, and until the optimizer's last step
-        self._due, self._checksums, self._ignored = _FIRST, dict[str, bytes](), _renormalized(model)
+        self._due, self._checksums, self._ignored = _FIRST, dict[str, bytes](), set[str]()
+        layers = model.modules() if isinstance(model, torch.nn.Module) else ()  # TorchScript calls no Python function
+        _renormalized.update(p.shape for layer in layers if getattr(layer, "max_norm", None) for p in layer.parameters(False))
         self._optimizers: weakref.WeakKeyDictionary[Any, bool] = weakref.WeakKeyDictionary()
         self._sampled: dict[str, torch.Tensor] = {}
         self._addresses: list[int] = []  # from which the views were taken
@@ -81,7 +81,7 @@ class ReplicaCheck:
 
     def _trained(self) -> dict[str, torch.Tensor]:
         reducer: Any = self._reducer()
-        return {name: t.parameter for t, name in reducer.names.items() if t.parameter.requires_grad and id(t.parameter) not in self._ignored}
+        return {name: t.parameter for t, name in reducer.names.items() if t.parameter.requires_grad}
 
     def _sample(self) -> Any:
         if (addresses := [p.data_ptr() for p in self._sampled.values()]) != self._addresses:
@@ -124,7 +124,8 @@ class ReplicaCheck:
             trained, checksums, self._checksums = self._trained(), self._checksums, {}
             self._due += _EVERY - self._due % _EVERY
             if compare(self._comm, "the comparison of weights", str(len(trained)).encode()).same and trained:
-                changed = np.array([checksums.get(name) != checksum_of(p) for name, p in trained.items()], np.int32)
+                changed = np.array([p.shape in _renormalized or checksums.get(name) != checksum_of(p)
+                                    for name, p in trained.items()], np.int32)
                 self._compare({name: p for (name, p), is_changed in zip(trained.items(), self._comm.all_reduce(changed))
                                if not is_changed}, self._updated)
 
@@ -142,7 +143,13 @@ class ReplicaCheck:
     def _keep_final(self) -> None:
         """Keeps no parameter alive."""
         self._final = self._sample() if self._sampled else None
+        self._ignored = {name for name, p in self._sampled.items() if p.shape in _renormalized}
         self._sampled, self._views, self._groups = {}, [], [{**group, "params": None} for group in self._groups]
+
+    def _split(self, sample: Any) -> dict[str, torch.Tensor]:
+        """Ignored tensors become zeros, so that all ranks compare the same names."""
+        parts = zip(sample[0], sample[1].split(list(sample[0].values()))) if sample else ()
+        return {name: torch.zeros_like(part) if name in self._ignored else part for name, part in parts}
 
     def close(self) -> None:
         """Compares the samples.  Collective."""
@@ -150,8 +157,8 @@ class ReplicaCheck:
         if self in self._comm.exchanges:
             self._comm.exchanges.remove(self)
             try:
-                self._compare(_split(self._final), self._steps)
+                self._compare(self._split(self._final), self._steps)
             except TallyError as error:
                 if error.status != TallyError.MISMATCH:
                     raise
-                self._compare(_split(self._last), self._steps)
+                self._compare(self._split(self._last), self._steps)
