@@ -9,31 +9,10 @@ import sys
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from tally._library import LIBRARY, STALLED, TallyError, _check
+from tally._library import LIBRARY, TallyError
 
 _EXIT_SECONDS = 1800.0  # for which an exiting rank waits for a collective that it never waited for
 _BARRIER = struct.pack("7i", *[0] * 7)  # a tally_pg_call
-
-
-def _declare() -> None:
-    pointer, integer, real = ctypes.c_void_p, ctypes.c_int, ctypes.c_double
-    fallible: dict[str, tuple[Any, ...]] = {
-        "world_open": (pointer, pointer, real, STALLED, pointer), "world_start_thread": (pointer,),
-        "world_close": (pointer,), "open": (pointer, pointer, integer, pointer),
-        "start": (pointer,) * 5, "wait": (pointer, real, pointer)}
-    plain: dict[str, tuple[Any, ...]] = {
-        "world_fail": (pointer, ctypes.c_char_p), "world_leave": (pointer, real),
-        "describe": (pointer, pointer, ctypes.c_size_t), "source": (pointer,), "release": (pointer,)}
-    for name, arguments in {**fallible, **plain}.items():
-        function = getattr(LIBRARY, f"tally_pg_{name}")
-        function.argtypes = arguments
-        if name in fallible:
-            function.errcheck = _check
-        elif name != "source":
-            function.restype = None
-
-
-_declare()
 
 
 class World:
