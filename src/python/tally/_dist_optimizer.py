@@ -110,11 +110,6 @@ class FlatOptimizer:
         """Takes a step that gives all ranks the same ``weights``, as the last round of a run does."""
         LIBRARY.tally_dist_optimizer_merge(self.handle, self.writable_weights().ctypes.data)
 
-    def finish(self) -> None:
-        """Makes ``weights`` the final ones, which all ranks have in common, unless a step failed."""
-        if not self.failed:
-            LIBRARY.tally_dist_optimizer_finish(self.handle, self.writable_weights().ctypes.data)
-
     def state(self) -> bytes | None:
         """Returns this rank's state without the weights; ``None`` after a step has failed."""
         return None if self.failed else take_bytes(LIBRARY.tally_dist_optimizer_save, self.handle)
@@ -130,10 +125,14 @@ class FlatOptimizer:
             self.comm.exchanges.remove(self)
             LIBRARY.tally_dist_optimizer_close(handle)
 
-    def close(self) -> None:
-        """Calls :meth:`finish` and :meth:`free`, at the latest when the communicator is closed."""
-        if self.handle is not None:
-            try:
-                self.finish()
-            finally:
-                self.free()
+    def close(self, keeps_state: bool = False) -> bytes | None:
+        """Makes ``weights`` the final ones, which all ranks have in common, unless a step failed.  Then calls :meth:`free`,
+        and may return the last :meth:`state`.  It is called at the latest when the communicator is closed."""
+        if self.handle is None:
+            return None
+        try:
+            if not self.failed:
+                LIBRARY.tally_dist_optimizer_finish(self.handle, self.writable_weights().ctypes.data)
+            return self.state() if keeps_state else None
+        finally:
+            self.free()

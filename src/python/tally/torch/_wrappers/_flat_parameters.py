@@ -132,10 +132,6 @@ class FlatParameters(FlatWeights):
             self.start()
         assert self.trainer
         self._closed = True
-        try:
-            self.trainer.finish()
-            self._state = self.trainer.state()
-        finally:
-            self.trainer.free()
+        self._state = self.trainer.close(keeps_state=True)
         self.write(skip=() if writes else set(self.trackers))
         self.trackers, self._gradients = [], {}
