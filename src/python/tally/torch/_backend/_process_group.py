@@ -278,14 +278,16 @@ class ProcessGroup(dist.ProcessGroup):
             self._move(work, _ALL_GATHER, [tensor], [outputs[i] for outputs in output_lists])
         return work
 
+    def _gather_stacked(self, work: Work, kind: int, stacked: Tensor, piece: Tensor, root: int = 0) -> Work:
+        return work.start((kind, _dtype_of([piece, stacked]), 0, root, 0), (work.buffer(piece, True, False),),
+                          _split(work.buffer(stacked, False, True), [1] * self._size))
+
     def allgather_into_tensor_coalesced(self, outputs: list[Tensor], inputs: list[Tensor],
                                         opts: Any = None) -> Work:
         work = self._work(outputs, waits=_waits(opts))
         for stacked, piece in zip(outputs, inputs):
             self._check_stacked("all_gather_into_tensor", stacked, piece)
-            work.start((_ALL_GATHER, _dtype_of([piece, stacked]), 0, 0, 0),
-                       (work.buffer(piece, True, False),),
-                       _split(work.buffer(stacked, False, True), [1] * self._size))
+            self._gather_stacked(work, _ALL_GATHER, stacked, piece)
         return work
 
     def _allgather_base(self, stacked: Tensor, piece: Tensor, opts: Any = None) -> Work:
@@ -299,10 +301,7 @@ class ProcessGroup(dist.ProcessGroup):
         if _root(opts) != self._rank:
             return self.gather([], piece, opts)
         self._check_stacked("gather_single", stacked, piece)
-        work = self._work([stacked], waits=_waits(opts))
-        return work.start((_GATHER, _dtype_of([piece, stacked]), 0, self._rank, 0),
-                          (work.buffer(piece, True, False),),
-                          _split(work.buffer(stacked, False, True), [1] * self._size))
+        return self._gather_stacked(self._work([stacked], waits=_waits(opts)), _GATHER, stacked, piece, self._rank)
 
     def scatter(self, outputs: Any, inputs: Any, opts: Any = None) -> Work:
         result = [_only(outputs)]

@@ -93,14 +93,6 @@ def broadcast(tensor: torch.Tensor, src: int = 0, group: Comm | None = None, asy
     return Work() if async_op else tensor
 
 
-def gather_bytes(comm: Comm, content: np.ndarray) -> list[np.ndarray]:
-    """Returns the bytes of every rank, whose lengths may differ."""
-    sizes = np.zeros(comm.size, np.int64)
-    sizes[comm.rank] = len(content)
-    return [comm.broadcast(content.copy() if rank == comm.rank else np.empty(size, np.uint8), rank)
-            for rank, size in enumerate(comm.all_reduce(sizes).tolist())]
-
-
 def all_gather(tensor_list: MutableSequence[torch.Tensor], tensor: torch.Tensor,
                group: Comm | None = None, async_op: bool = False) -> Work | None:
     """Copies the ``tensor`` of rank r to ``tensor_list[r]`` on all ranks."""
@@ -128,7 +120,10 @@ def all_gather_object(object_list: MutableSequence[Any], obj: Any, group: Comm |
     """Fills ``object_list`` with the picklable ``obj`` of every rank."""
     comm = comm_of(group)
     compare(comm, "all_gather_object()")
-    contents = gather_bytes(comm, np.frombuffer(pickle.dumps(obj), np.uint8))
+    content, sizes = np.frombuffer(pickle.dumps(obj), np.uint8), np.zeros(comm.size, np.int64)
+    sizes[comm.rank] = len(content)
+    contents = [comm.broadcast(content if rank == comm.rank else np.empty(size, np.uint8), rank)
+                for rank, size in enumerate(comm.all_reduce(sizes).tolist())]
     object_list[:] = [pickle.loads(content.data) for content in contents]
 
 

@@ -134,11 +134,6 @@ class DistributedDataParallel(torch.nn.Module):
             return
         self._reducer.reduce(keep_local=True)
         check_of(self._reducer, self.module).count()
-        if self.broadcast_buffers:
-            self._broadcast_buffers()
-
-    def _broadcast_buffers(self) -> None:
         # Through `.data`, because a graph that is kept for another pass may have saved a buffer.
-        buffers = {name: buffer.data for name, buffer in self.module.named_buffers()}
-        if buffers:
+        if self.broadcast_buffers and (buffers := {name: buffer.data for name, buffer in self.module.named_buffers()}):
             broadcast_parameters(buffers, comm=self._reducer.comm)

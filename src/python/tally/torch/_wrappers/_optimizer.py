@@ -264,10 +264,7 @@ def DistributedOptimizer(optimizer: torch.optim.Optimizer, model: Any = None, co
     if not any(parameter.requires_grad for parameter in names):
         raise TallyError("the optimizer has no parameter that requires a gradient")
     reducer = Reducer(Ranks(comm), options, "optimizer.step()")
-    if isinstance(model, torch.nn.Module):
-        broadcast_parameters(model, comm=reducer.comm)
-    else:
-        broadcast_parameters(list(names), comm=reducer.comm)
+    broadcast_parameters(model if isinstance(model, torch.nn.Module) else list(names), comm=reducer.comm)
     reducer.track((name, parameter) for parameter, name in names.items())
     reducer.open(overlap=bool(overlap), verify=True)
     check_of(reducer, model)
