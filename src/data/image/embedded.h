@@ -5,13 +5,16 @@
 
 #include "data/image/images.h"
 
-/* f <- the unpacked file `name` of src/data/image/embedded, such as
- * "mnist1k-test-labels-idx1-ubyte.gz".  Returns TALLY_FORMAT or TALLY_MEMORY. */
-tally_status tally_embedded_open(tally_data_file *f, const char *name);
+typedef struct tally_embedded {
+    int scale;
+} tally_embedded;
 
-/* Fills s with the ten classes of digits in the four files whose names begin with `set`;
- * scale and white as in tally_images_open. */
-tally_status tally_embedded_digits(tally_source *s, const char *set, int scale,
+extern const tally_option tally_embedded_options[];
+
+/* Fills s with the ten classes of digits in the four packed files of `set`, which are indexed by
+ * tally_picture_part; white as in tally_images_open. */
+tally_status tally_embedded_digits(tally_source *s, const char *set,
+                                   const uint8_t *const *files, const size_t *bytes,
                                    unsigned white);
 
 #endif
