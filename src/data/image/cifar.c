@@ -13,6 +13,7 @@
 #include "base/allocation.h"
 #include "base/file.h"
 #include "base/status.h"
+#include "base/system/directory.h"
 #include "base/system/mapped_files.h"
 #include "data/io/decoder.h"
 
@@ -59,10 +60,8 @@ static bool has_file(const char *folder, const char *name, char path[TALLY_PATH_
 
 bool tally_cifar_is_in(const char *folder)
 {
-    char path[TALLY_PATH_MOST];
-
-    return has_file(folder, cifar10.file[0], path) ||
-           has_file(folder, cifar100.file[0], path);
+    return tally_exists_in(folder, cifar10.file[0]) ||
+           tally_exists_in(folder, cifar100.file[0]);
 }
 
 tally_status tally_cifar_check(const char *folder)

@@ -9,17 +9,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-static tally_status gather(const char *topic, void *own, size_t bytes,
-                           tally_gathered *all)
-{
-    return tally_hosts_gather(topic, TALLY_OK, &(tally_strbuf){own, bytes}, all);
-}
-
 tally_status tally_hosts_sum(uint64_t *v, uint64_t *before, size_t n)
 {
     TALLY_SCOPED_GATHERED all = {0};
 
-    TALLY_TRY(gather("image counts", v, n * sizeof *v, &all));
+    TALLY_TRY(tally_hosts_gather("image counts", TALLY_OK,
+                                 &(tally_strbuf){(void *)v, n * sizeof *v}, &all));
     memset(v, 0, n * sizeof *v);
     for (size_t h = 0; h < all.count; h++) {
         const uint64_t *other = (const void *)all.of[h].at;

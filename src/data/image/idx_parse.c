@@ -16,30 +16,15 @@
 
 enum { UNSIGNED_BYTE = 0x08, MAGIC = 4 };
 
-static const char *type_name(uint8_t type)
-{
-    switch (type) {
-    case UNSIGNED_BYTE:
-        return "unsigned bytes";
-    case 0x09:
-        return "signed bytes";
-    case 0x0b:
-        return "16-bit integers";
-    case 0x0c:
-        return "32-bit integers";
-    case 0x0d:
-        return "32-bit floats";
-    case 0x0e:
-        return "64-bit floats";
-    default:
-        return NULL;
-    }
-}
+static const char *const type_names[UINT8_MAX + 1] = {
+    [UNSIGNED_BYTE] = "unsigned bytes", [0x09] = "signed bytes",
+    [0x0b] = "16-bit integers",         [0x0c] = "32-bit integers",
+    [0x0d] = "32-bit floats",           [0x0e] = "64-bit floats"};
 
 /* 03 08 00 00: a header that a little-endian program wrote as one number. */
 static bool is_swapped(const uint8_t *b)
 {
-    return b[3] == 0 && b[2] == 0 && type_name(b[1]) && b[0] >= 1 &&
+    return b[3] == 0 && b[2] == 0 && type_names[b[1]] && b[0] >= 1 &&
            b[0] <= TALLY_IDX_DIMENSIONS_MOST;
 }
 
@@ -60,12 +45,12 @@ static tally_status check_magic(const char *name, const uint8_t *b, size_t count
             "%s: bytes 0 to 3 are %02x %02x %02x %02x, which is not an IDX "
             "header, expected 00 00 08 and the number of dimensions",
             name, b[0], b[1], b[2], b[3]);
-    if (!type_name(b[2]))
+    if (!type_names[b[2]])
         return TALLY_FAIL(FORMAT, "%s: byte 2 is %02x, not an IDX type, expected 08",
                           name, b[2]);
     if (b[2] != UNSIGNED_BYTE)
         return TALLY_FAIL(FORMAT, "%s: byte 2 is %02x, %s, expected 08, unsigned bytes",
-                          name, b[2], type_name(b[2]));
+                          name, b[2], type_names[b[2]]);
     if (b[3] < 1 || b[3] > TALLY_IDX_DIMENSIONS_MOST)
         return TALLY_FAIL(FORMAT, "%s: byte 3 is %u dimensions, expected 1 to %d", name,
                           b[3], TALLY_IDX_DIMENSIONS_MOST);

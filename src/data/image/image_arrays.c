@@ -444,7 +444,6 @@ static void close(tally_source *s)
     tally_labels_close(&p->classes);
     tally_arena_free(&p->memory);
     free(p);
-    s->inner = NULL;
 }
 
 const tally_source_ops tally_source_image_arrays = {

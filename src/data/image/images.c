@@ -176,16 +176,6 @@ static uint64_t hash_of(const tally_images *p)
     return hash;
 }
 
-static void keep_schema(tally_source *s)
-{
-    tally_images *p = s->inner;
-
-    memcpy(p->schema.shape, s->shape, sizeof s->shape);
-    p->schema.classes = s->classes;
-    free(s->schema);
-    s->schema = tally_image_schema_print(&p->schema);
-}
-
 /* s->shape <- that of all pictures. */
 static tally_status check_parts(tally_source *s)
 {
@@ -199,15 +189,6 @@ static tally_status check_parts(tally_source *s)
     shape_of(&p->idx[TALLY_TRAIN_IMAGES], s->shape);
     TALLY_TRY(check_shapes(p, s->shape));
     return check_mean(p, s->shape, p->file[TALLY_TRAIN_IMAGES].name);
-}
-
-static tally_status learn(tally_images *p, size_t features, int scale, unsigned white)
-{
-    size_t pictures = p->idx[TALLY_TRAIN_IMAGES].shape[0];
-
-    TALLY_TRY(learn_scale(p, pictures * features, scale, white));
-    tally_image_schema_values(&p->schema, p->value);
-    return scale == TALLY_SCALE_CENTRED ? learn_means(p, pictures, features) : TALLY_OK;
 }
 
 tally_status tally_images_open(tally_source *s, uint64_t classes, int scale,
@@ -228,12 +209,15 @@ tally_status tally_images_open(tally_source *s, uint64_t classes, int scale,
     s->features = s->shape[0] * s->shape[1] * s->shape[2];
     s->train_count = p->idx[TALLY_TRAIN_IMAGES].shape[0];
     s->test_count = p->idx[TALLY_TEST_IMAGES].shape[0];
-    if (known)
-        tally_image_schema_values(&p->schema, p->value);
-    else
-        TALLY_TRY(learn(p, s->features, scale, white));
+    if (!known) TALLY_TRY(learn_scale(p, s->train_count * s->features, scale, white));
+    tally_image_schema_values(&p->schema, p->value);
+    if (!known && scale == TALLY_SCALE_CENTRED)
+        TALLY_TRY(learn_means(p, s->train_count, s->features));
     s->hash = hash_of(p);
-    keep_schema(s);
+    memcpy(p->schema.shape, s->shape, sizeof s->shape);
+    p->schema.classes = s->classes;
+    free(s->schema);
+    s->schema = tally_image_schema_print(&p->schema);
     return TALLY_OK;
 }
 
@@ -306,5 +290,4 @@ void tally_images_close(tally_source *s)
         tally_data_file_close(&p->file[i]);
     if (p) tally_image_schema_close(&p->schema);
     free(p);
-    s->inner = NULL;
 }

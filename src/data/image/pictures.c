@@ -474,7 +474,6 @@ static void close(tally_source *s)
     tally_cifar_close(&p->cifar);
     tally_image_schema_close(&p->schema);
     free(p);
-    s->inner = NULL;
 }
 
 const tally_source_ops tally_source_pictures = {

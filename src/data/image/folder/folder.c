@@ -119,7 +119,6 @@ static tally_status read_folder(tally_image_list *l, const char *root,
 {
     tally_image_layout layout;
 
-    *l = (tally_image_list){0};
     TALLY_TRY(tally_image_layout_find(&layout, root, rules));
     layout.encoding = rules->encoding;
     layout.encoding.any_bytes = rules->unlabelled;
@@ -146,12 +145,11 @@ typedef struct request {
 static tally_status read_and_pack(void *context, tally_strbuf *out)
 {
     const request *q = context;
-    tally_image_list l;
-    const tally_status status = read_folder(&l, q->root, q->rules);
+    __attribute__((cleanup(tally_image_list_close))) tally_image_list l = {0};
 
-    if (!status) tally_image_list_pack(&l, out);
-    tally_image_list_close(&l);
-    return status;
+    TALLY_TRY(read_folder(&l, q->root, q->rules));
+    tally_image_list_pack(&l, out);
+    return TALLY_OK;
 }
 
 tally_status tally_image_folder_read(tally_image_list *l, const char *root,

@@ -21,6 +21,7 @@
 #include <ctype.h>
 #include <math.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 enum { IMAGE_COLUMN_MAX = 64, DETECTED_KILOBYTES_MAX = 256 << 10, NO_COLUMN = -1 };
@@ -431,9 +432,9 @@ tally_status tally_label_tables_read(tally_image_list *l,
     for (size_t i = 0; i < l->count; i++)
         is_needed |= l->file[i].class == TALLY_UNLABELED;
     if (!is_needed) return TALLY_OK;
-    tally_status status = tally_name_index_open(&index, l);
+    TALLY_TRY(tally_name_index_open(&index, l));
+    const tally_status status = read_tables(t, layout, doubt);
 
-    if (!status) status = read_tables(t, layout, doubt);
-    tally_name_index_close(&index);
+    free(index.image);
     return status;
 }

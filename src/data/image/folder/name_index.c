@@ -80,9 +80,3 @@ tally_indexed_image *tally_name_index_find(const tally_name_index *x, const char
     }
     return is_tied ? NULL : best;
 }
-
-void tally_name_index_close(tally_name_index *x)
-{
-    free(x->image);
-    *x = (tally_name_index){0};
-}

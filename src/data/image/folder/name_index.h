@@ -14,7 +14,7 @@ typedef struct tally_indexed_image {
 } tally_indexed_image;
 
 typedef struct tally_name_index {
-    tally_indexed_image *image; /* owned; sorted by stem */
+    tally_indexed_image *image; /* the caller frees it; sorted by stem */
     size_t count;
 } tally_name_index;
 
@@ -25,7 +25,5 @@ tally_status tally_name_index_open(tally_name_index *x, tally_image_list *l);
  * `part`, the first split that has such an image counts. */
 tally_indexed_image *tally_name_index_find(const tally_name_index *x, const char *path,
                                            int part);
-
-void tally_name_index_close(tally_name_index *x);
 
 #endif

@@ -92,11 +92,10 @@ static tally_status read_json_label(tally_shard_reader *r)
     TALLY_TRY(read_member(r, &r->text));
     json_auto_t *json = tally_json_parse(r->text.at, r->text.n, &error);
 
-    json_object_foreach(
-        json, key,
-        value) if (tally_shard_is_label(r,
-                                        key)) return tally_shard_set_json_label(r,
-                                                                                value);
+    json_object_foreach(json, key, value)
+    {
+        if (tally_shard_is_label(r, key)) return tally_shard_set_json_label(r, value);
+    }
     return TALLY_OK;
 }
 
