@@ -187,14 +187,12 @@ tally_status tally_csr_sort_rows(tally_csr *m, const char *name)
 tally_status tally_csr_read(tally_csr *m, const tally_npz *z, const char *prefix)
 {
     tally_npy part[PARTS];
-    tally_csr shape = {0};
 
     *m = (tally_csr){0};
     TALLY_TRY(find_parts(z, prefix, part));
-    TALLY_TRY(read_shape(part, &shape));
-    size_t entries = part[DATA].count;
-    TALLY_TRY(tally_csr_open(m, shape.rows, shape.columns, entries));
-    TALLY_TRY(read_rows(&part[INDPTR], m, entries));
+    TALLY_TRY(read_shape(part, m));
+    TALLY_TRY(tally_csr_open(m, m->rows, m->columns, part[DATA].count));
+    TALLY_TRY(read_rows(&part[INDPTR], m, part[DATA].count));
     TALLY_TRY(read_columns(&part[INDICES], m));
     TALLY_TRY(read_values(&part[DATA], m));
     return tally_csr_sort_rows(m, part[DATA].name);

@@ -37,7 +37,6 @@ static const double FEW_ERRORS = 0.04; /* then no embedding is tried */
 enum { OWN, BETWEEN, LAST, EMBEDDING, PARTS };
 
 typedef struct trial {
-    tally_arena memory;
     size_t n, classes;
     uint32_t *node;
     const int32_t *label;             /* of all nodes */
@@ -50,11 +49,6 @@ typedef struct outcome {
     bool is_right[MAX_NODES];
     size_t right;
 } outcome;
-
-static void close_trial(trial *t)
-{
-    tally_arena_free(&t->memory);
-}
 
 static double dot(const double *a, const double *b, size_t n)
 {
@@ -163,19 +157,20 @@ static bool is_clearly_better(const trial *t, const outcome *a, const outcome *b
            fmax(2 * sqrt(different), MIN_GAIN * (double)t->n);
 }
 
-static tally_status open_trial(trial *t, const tally_feature_trial *of, size_t features)
+static tally_status open_trial(trial *t, tally_arena *memory,
+                               const tally_feature_trial *of, size_t features)
 {
     const tally_hops *h = of->hops;
     const size_t n = t->n, columns = h->features->columns;
     TALLY_SCOPED tally_real *x = tally_allocate(n * features, sizeof *x);
 
-    t->node = tally_arena_allocate(&t->memory, n, sizeof *t->node);
+    t->node = tally_arena_allocate(memory, n, sizeof *t->node);
     for (int part = 0; part < PARTS; part++)
-        t->gram[part] = tally_arena_allocate(&t->memory, n * n, sizeof(double));
-    t->factor = tally_arena_allocate(&t->memory, n * n, sizeof(double));
-    t->inverse = tally_arena_allocate(&t->memory, n * n, sizeof(double));
-    t->score = tally_arena_allocate(&t->memory, t->classes, sizeof(double));
-    TALLY_TRY(tally_arena_check(&t->memory, "a regression on %zu nodes", n));
+        t->gram[part] = tally_arena_allocate(memory, n * n, sizeof(double));
+    t->factor = tally_arena_allocate(memory, n * n, sizeof(double));
+    t->inverse = tally_arena_allocate(memory, n * n, sizeof(double));
+    t->score = tally_arena_allocate(memory, t->classes, sizeof(double));
+    TALLY_TRY(tally_arena_check(memory, "a regression on %zu nodes", n));
     if (!x) return TALLY_FAIL(MEMORY, "no memory for a regression on %zu nodes", n);
     for (size_t i = 0; i < n; i++) {
         const size_t row = tally_random_permute(0, TALLY_FOR_NODES, 1, of->training, i);
@@ -279,13 +274,13 @@ tally_status tally_feature_trial_run(const tally_feature_trial *of,
     if (!features || features > MAX_FEATURES || of->training < MIN_NODES ||
         !(may_overfit || of->may_embed || is_embedded))
         return TALLY_OK;
-    __attribute__((cleanup(close_trial)))
+    TALLY_SCOPED_ARENA memory = {0};
     trial t = {.n = tally_min(tally_min(of->training, MAX_NODES),
                               tally_max(MAX_VALUES / features, WIDE_NODES)),
                .classes = of->graph->classes,
                .label = of->graph->label};
 
-    TALLY_TRY(open_trial(&t, of, features));
+    TALLY_TRY(open_trial(&t, &memory, of, features));
     outcome best = predict(&t, (double[PARTS]){1, 1, 1});
 
     if (may_overfit) best = try_neighbors(&t, best, c);

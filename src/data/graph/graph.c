@@ -219,13 +219,12 @@ static tally_status scale_features(graph_input *in)
 {
     const graph_options *o = in->options;
     tally_csr *features = &in->graph->features;
-    json_t *own = json_object_get(in->schema, "graph");
 
     if (in->is_new && features->columns)
         TALLY_TRY(tally_node_scaling_fit(
             features, o->features && !o->scale ? TALLY_NODE_SCALE_NONE : o->scale,
-            own));
-    const json_t *scaling = json_object_get(own, "scaling");
+            in->own));
+    const json_t *scaling = json_object_get(in->own, "scaling");
 
     if (scaling) {
         TALLY_TRY(tally_node_scaling_apply(features, scaling));
@@ -238,15 +237,14 @@ static tally_status scale_features(graph_input *in)
 static tally_status replace_absent_features(graph_input *in)
 {
     const graph_options *o = in->options;
-    json_t *own = json_object_get(in->schema, "graph");
     tally_csr *features = &in->graph->features;
 
     if (in->is_new && o->edge_embedding != EMBEDDING_FALSE &&
         tally_node_features_are_absent(features) &&
         (!features->columns || o->scale != TALLY_NODE_SCALE_NONE))
-        json_object_set_new(own, "embedding", json_true());
-    if (!json_object_get(own, "embedding") ||
-        json_integer_value(json_object_get(own, "node_features"))) {
+        json_object_set_new(in->own, "embedding", json_true());
+    if (!json_object_get(in->own, "embedding") ||
+        json_integer_value(json_object_get(in->own, "node_features"))) {
         if (features->columns) return TALLY_OK;
         return in->is_new
                    ? TALLY_FAIL(
@@ -276,15 +274,14 @@ static tally_status choose_features(const samples *g, graph_input *in)
         .may_embed = o->edge_embedding == EMBEDDING_AUTO && o->hops &&
                      o->scale != TALLY_NODE_SCALE_NONE};
     tally_feature_choice c = {1, 1, o->edge_embedding == EMBEDDING_TRUE};
-    json_t *own = json_object_get(in->schema, "graph");
 
     TALLY_TRY(tally_feature_trial_run(&trial, &c));
-    json_object_set_new(own, "node_features", json_integer((json_int_t)columns));
-    json_object_set_new(own, "propagated", json_integer((json_int_t)g->propagated));
-    if (o->features) json_object_set_new(own, "unit_rows", json_true());
-    if (c.has_embedding) json_object_set_new(own, "embedding", json_true());
+    json_object_set_new(in->own, "node_features", json_integer((json_int_t)columns));
+    json_object_set_new(in->own, "propagated", json_integer((json_int_t)g->propagated));
+    if (o->features) json_object_set_new(in->own, "unit_rows", json_true());
+    if (c.has_embedding) json_object_set_new(in->own, "embedding", json_true());
     if (c.is_embedding_optional)
-        json_object_set_new(own, "optional_embedding", json_true());
+        json_object_set_new(in->own, "optional_embedding", json_true());
     if (c.neighbors_by > c.own_by)
         graph_remark(
             in,
@@ -328,8 +325,7 @@ static void omit_half_of_embedding(samples *g)
 
 static tally_status add_embedding(samples *g, graph_input *in)
 {
-    const json_t *own = json_object_get(in->schema, "graph");
-    const bool is_used = json_object_get(own, "embedding");
+    const bool is_used = json_object_get(in->own, "embedding");
     const size_t count = g->split.total;
     tally_source *s = in->source;
 
@@ -345,7 +341,7 @@ static tally_status add_embedding(samples *g, graph_input *in)
     g->embedding = tally_allocate(count, TALLY_EMBEDDING_WIDTH * sizeof *g->embedding);
     if (!g->embedding) return TALLY_FAIL(MEMORY, "no memory to embed %zu nodes", count);
     TALLY_TRY(tally_embed_nodes(&g->graph, g->split.node, count, g->embedding));
-    if (json_object_get(own, "optional_embedding")) omit_half_of_embedding(g);
+    if (json_object_get(in->own, "optional_embedding")) omit_half_of_embedding(g);
     s->features += TALLY_EMBEDDING_WIDTH;
     s->hash = XXH3_64bits_withSeed(
         g->embedding, count * TALLY_EMBEDDING_WIDTH * sizeof *g->embedding, s->hash);
@@ -469,7 +465,6 @@ static void close(tally_source *s)
     free(g->embedding);
     free(g->factor);
     free(g);
-    s->inner = NULL;
 }
 
 /* With few labels, backpropagation does best with two layers.  Methods that divide the layers get the ten

@@ -67,11 +67,6 @@ static uint32_t node_in(const edge_reader *r, size_t k)
     return tally_node_find(r->in->graph, id);
 }
 
-static tally_place place_of(const edge_reader *r, size_t k)
-{
-    return (tally_place){r->file->dialect.file, "field", r->file->record.line, k + 1};
-}
-
 /* ---- the header ---- */
 
 static bool has_usual_name(const tally_records *record, int role)
@@ -398,25 +393,24 @@ static tally_status check_endpoints(const endpoint_check *e, const graph_input *
 
 static tally_status refuse_node(const edge_reader *r, size_t k)
 {
-    const json_t *graph = json_object_get(r->in->schema, "graph");
     const char *name = r->in->options->id ? r->in->options->id
-                                          : tally_json_text_at(graph, "id"),
+                                          : tally_json_text_at(r->in->own, "id"),
                *nodes = r->in->options->file;
     char id[TALLY_NODE_ID_MAX], number[24];
 
     tally_node_id_read(&r->file->record.cell[k], id);
     if (!r->in->graph->ids.hashes.count)
         return tally_refuse(
-            place_of(r, k),
+            graph_place_of(r->file, k),
             "unknown node \"%.80s\": the %zu nodes of %s are numbered from 0%s", id,
             r->in->graph->nodes, nodes,
             r->in->options->edges
                 ? "; --data.id names a column of IDs, and --data.endpoints those of the edges"
                 : "");
     snprintf(number, sizeof number, "%zu",
-             (size_t)json_integer_value(json_object_get(graph, "id_at")) + 1);
+             (size_t)json_integer_value(json_object_get(r->in->own, "id_at")) + 1);
     return tally_refuse(
-        place_of(r, k),
+        graph_place_of(r->file, k),
         "unknown node \"%.80s\": it is not in column %s of %s; add a row for it, or name other columns with --data.id or --data.endpoints",
         id, *name ? name : number, nodes);
 }
@@ -439,7 +433,7 @@ static tally_status read_weight(const edge_reader *r, size_t k, double *weight)
         *weight >= 0)
         return TALLY_OK;
     return tally_refuse(
-        place_of(r, k),
+        graph_place_of(r->file, k),
         "the weight \"%.*s\" is not a number of at least 0; --data.weight none ignores weights",
         cell->n < 40 ? (int)cell->n : 40, cell->at);
 }
@@ -456,9 +450,7 @@ static tally_status read_record(edge_reader *r)
     if (!r->width) TALLY_TRY(choose_columns(r));
     const uint32_t source = node_in(r, r->column[SOURCE]),
                    target = node_in(r, r->column[TARGET]);
-    const size_t columns = r->header.columns > r->file->dialect.columns
-                               ? r->header.columns
-                               : r->file->dialect.columns;
+    const size_t columns = tally_max(r->header.columns, r->file->dialect.columns);
 
     if (source == TALLY_ABSENT &&
         (repeats_header(r) ||

@@ -96,7 +96,7 @@ static void number_classes(graph_input *in)
         json_array_append_new(classes, json_integer((json_int_t)c));
     json_object_set_new(in->schema, "classes", classes);
     json_object_del(in->schema, "label");
-    json_object_del(json_object_get(in->schema, "graph"), "table");
+    json_object_del(in->own, "table");
 }
 
 tally_status graph_input_read(graph_input *in)
@@ -110,6 +110,7 @@ tally_status graph_input_read(graph_input *in)
     in->is_new = !is_known && (!text || *text);
     in->schema = is_known ? json_incref(stored) : json_pack("{s:{}}", "graph");
     if (!in->schema) return TALLY_FAIL(MEMORY, "no memory for a schema");
+    in->own = json_object_get(in->schema, "graph");
     in->needs_whole_split = graph_schema_says(in, "own_split", "whole");
     g->is_directed = o->directed;
     g->skips_labels = o->has_all_nodes && json_object_get(in->schema, "classes");
@@ -244,12 +245,11 @@ static bool uses_own_split(const graph_input *in)
 /* A random split changes with the labels and with the order of the nodes. */
 static void compare_split(const graph_input *in, const tally_graph_split *p)
 {
-    json_t *own = json_object_get(in->schema, "graph");
-    const json_t *stored = json_object_get(own, "training_nodes");
+    const json_t *stored = json_object_get(in->own, "training_nodes");
     const json_int_t hash =
         (uint32_t)XXH3_64bits(p->node, p->count[TALLY_TRAIN] * sizeof *p->node);
 
-    if (in->is_new) json_object_set_new(own, "training_nodes", json_integer(hash));
+    if (in->is_new) json_object_set_new(in->own, "training_nodes", json_integer(hash));
     if (stored && json_integer_value(stored) != hash)
         tally_note_warn(
             in->source,

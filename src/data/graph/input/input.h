@@ -51,6 +51,7 @@ typedef struct graph_input {
         *source; /* gives the stored schema, and takes the summary of a table */
     tally_edges *graph;
     json_t *schema;
+    json_t *own;            /* its object "graph" */
     bool is_new;            /* no earlier run has decided the schema */
     bool needs_whole_split; /* "own_split" */
     bool has_split_column;  /* the option split names columns */
@@ -66,8 +67,7 @@ void graph_input_close(graph_input *in);
 static inline bool graph_schema_says(const graph_input *in, const char *key,
                                      const char *value)
 {
-    return strcmp(tally_json_text_at(json_object_get(in->schema, "graph"), key),
-                  value) == 0;
+    return strcmp(tally_json_text_at(in->own, key), value) == 0;
 }
 
 /* p <- the split of the options, or else that of the data, or else a random one. */
@@ -76,6 +76,12 @@ tally_status graph_input_split(graph_input *in, tally_graph_split *p);
 void graph_remark(graph_input *in, const char *format, ...) TALLY_PRINTF(2, 3);
 
 /* ---- the readers ---- */
+
+/* Of cell k in the current row. */
+static inline tally_place graph_place_of(const tally_row_reader *file, size_t k)
+{
+    return (tally_place){file->dialect.file, "field", file->record.line, k + 1};
+}
 
 tally_status graph_read_nodes(graph_input *in);
 

@@ -105,7 +105,7 @@ static void find_minus_one(const graph_input *in, json_t *label)
          tally_cell_is_one_of(&(tally_cell){name, (uint32_t)strlen(name)}, listed)))
         return;
     json_array_remove(words, 0);
-    json_object_set_new(json_object_get(in->schema, "graph"), "minus_one", json_true());
+    json_object_set_new(in->own, "minus_one", json_true());
     tally_note_warn(
         in->source,
         "nodes with the label -1 count as unlabeled; --data.words %s makes -1 a class",
@@ -139,7 +139,7 @@ static tally_status infer_schema(graph_input *in, const tally_example_files *fil
     tally_csv options = in->options->table;
     tally_source table = {&tally_source_csv, &options};
     TALLY_SCOPED_ROW_READER file = {tally_csv_request(&options, &(tally_schema){0})};
-    reservations reserved = {json_object_get(in->schema, "graph"), &file.dialect};
+    reservations reserved = {in->own, &file.dialect};
 
     TALLY_TRY(tally_row_reader_open(&file, path));
     TALLY_TRY(reserve_columns(in->options, &file, !files->has_parts, &reserved));
@@ -162,7 +162,7 @@ static tally_status infer_schema(graph_input *in, const tally_example_files *fil
     find_minus_one(in, json_object_get(schema, "label"));
     json_object_set(in->schema, "label", json_object_get(schema, "label"));
     json_object_del(schema, "label");
-    json_object_set(json_object_get(in->schema, "graph"), "table", schema);
+    json_object_set(in->own, "table", schema);
     return TALLY_OK;
 }
 
@@ -170,7 +170,6 @@ static tally_status infer_schema(graph_input *in, const tally_example_files *fil
 
 typedef struct node_reader {
     graph_input *in;
-    const json_t *graph; /* that object of the schema */
     tally_schema schema;
     bool has_minus_one; /* as the first class of that schema */
     tally_sparse_batch features;
@@ -189,10 +188,10 @@ static void close_reader(node_reader *r)
 
 static tally_status open_reader(node_reader *r)
 {
-    json_auto_t *table = json_copy(json_object_get(r->graph, "table"));
+    json_auto_t *table = json_copy(json_object_get(r->in->own, "table"));
     json_auto_t *label = json_deep_copy(json_object_get(r->in->schema, "label"));
 
-    r->has_minus_one = json_object_get(r->graph, "minus_one") != NULL;
+    r->has_minus_one = json_object_get(r->in->own, "minus_one") != NULL;
     if (r->has_minus_one)
         json_array_insert_new(json_object_get(label, "words"), 0, json_real(-1));
     json_object_set(table, "label", label);
@@ -210,12 +209,12 @@ static tally_status open_reader(node_reader *r)
 static tally_status match_column(const node_reader *r, const tally_dialect *d,
                                  const char *role, size_t *k)
 {
-    const char *name = json_string_value(json_object_get(r->graph, role));
+    const char *name = json_string_value(json_object_get(r->in->own, role));
     char text[32];
 
     if (!name) return TALLY_OK;
     snprintf(text, sizeof text, "%s_at", role);
-    size_t at = (size_t)json_integer_value(json_object_get(r->graph, text));
+    size_t at = (size_t)json_integer_value(json_object_get(r->in->own, text));
 
     at -= d->columns < r->schema.count && at > r->schema.label;
     if (d->name && *name) return tally_csv_find_column(d, name, k);
@@ -241,7 +240,7 @@ static tally_status match_split(const node_reader *r, const tally_dialect *d,
 
 static tally_status add_id(tally_edges *g, const tally_row_reader *file, size_t k)
 {
-    const tally_place place = {file->dialect.file, "field", file->record.line, k + 1};
+    const tally_place place = graph_place_of(file, k);
     const size_t count = g->ids.hashes.count;
     char id[TALLY_NODE_ID_MAX];
 
@@ -351,8 +350,7 @@ tally_status graph_read_nodes(graph_input *in)
 {
     const graph_options *o = in->options;
     __attribute__((cleanup(tally_example_files_close))) tally_example_files files = {0};
-    __attribute__((cleanup(close_reader)))
-    node_reader r = {in, json_object_get(in->schema, "graph")};
+    __attribute__((cleanup(close_reader))) node_reader r = {in};
 
     if (o->table.fill == TALLY_FILL_FALSE)
         return TALLY_FAIL(
@@ -364,7 +362,7 @@ tally_status graph_read_nodes(graph_input *in)
             OPTION,
             "data graph: every rank reads the whole graph from files, so standard input and --shards local are not supported");
     TALLY_TRY(tally_example_files_find(&files, (const char *[3]){o->file}));
-    if (!json_object_get(r.graph, "table")) {
+    if (!json_object_get(in->own, "table")) {
         if (in->source->unlabelled && json_object_get(in->schema, "features"))
             return TALLY_FAIL(
                 OPTION,

@@ -128,11 +128,6 @@ void graph_suggest_split(const tally_dialect *d, const json_t *columns,
     if (splits == 1U << TALLY_VALIDATE) option->n = 0;
 }
 
-static tally_place place_of(const tally_row_reader *file, size_t k)
-{
-    return (tally_place){file->dialect.file, "field", file->record.line, k + 1};
-}
-
 bool graph_has_masks(const graph_split_columns *c)
 {
     return c->mask[TALLY_TRAIN] != GRAPH_NO_COLUMN ||
@@ -169,7 +164,7 @@ tally_status graph_read_split(const graph_split_columns *c,
         *split = by_masks;
         if (wrong == GRAPH_NO_COLUMN) return TALLY_OK;
         return tally_refuse(
-            place_of(file, wrong),
+            graph_place_of(file, wrong),
             "expected true in at most one mask, and false in the others");
     }
     const tally_cell *cell = &file->record.cell[c->words];
@@ -181,6 +176,6 @@ tally_status graph_read_split(const graph_split_columns *c,
         tally_cell_is_missing(cell, &file->dialect.notation) ||
         tally_cell_is_one_of(cell, no_split))
         return TALLY_OK;
-    return tally_refuse(place_of(file, c->words),
+    return tally_refuse(graph_place_of(file, c->words),
                         "the split is not train, valid, test or empty");
 }
