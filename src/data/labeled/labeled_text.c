@@ -354,7 +354,6 @@ static void close(tally_source *s)
     tally_example_files_close(&r->files);
     tally_arena_free(&r->memory);
     free(r);
-    s->inner = NULL;
 }
 
 const tally_source_ops tally_source_labeled_text = {

@@ -46,12 +46,9 @@ tally_status tally_text_length(const char *data, size_t *length)
 static const char *text_of(const tally_about *about, const void *options,
                            const char *name)
 {
-    const char *text = NULL;
+    const tally_option *o = tally_options_find(about, name);
 
-    for (const tally_option *o = about->options; o->name; o++)
-        if (strcmp(o->name, name) == 0)
-            memcpy(&text, (const char *)options + o->offset, sizeof text);
-    return text;
+    return o ? *(char *const *)((const char *)options + o->offset) : NULL;
 }
 
 /* A stored tokenizer path that no longer exists gives way to the model's. */

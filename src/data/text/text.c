@@ -263,7 +263,6 @@ static void close(tally_source *s)
     tally_tokens_close(&t->large.tokens);
     free(t->schema);
     free(t);
-    s->inner = NULL;
 }
 
 const tally_source_ops tally_source_text = {

@@ -11,6 +11,7 @@
 
 #include "base/allocation.h"
 #include "base/locale/utf8.h"
+#include "data/json.h"
 #include "data/text/alphabet.h"
 #include "data/text/characters.h"
 #include "data/text/tokenizer/tokenizer.h"
@@ -312,26 +313,20 @@ static tally_status read_pairs(tally_tokens *t, const json_t *pairs)
     return TALLY_OK;
 }
 
-static tally_status read_kind(tally_tokens *t, const char *name)
-{
-    for (size_t i = 0; name && i < sizeof kinds / sizeof *kinds; i++) {
-        if (strcmp(name, kinds[i]) != 0) continue;
-        t->kind = (tally_token_kind)i;
-        return TALLY_OK;
-    }
-    return TALLY_FAIL(FORMAT, "schema: the model was not trained on text");
-}
-
 tally_status tally_tokens_from_json(tally_tokens *t, const json_t *json)
 {
     const json_t *words = json_object_get(json, "vocabulary");
+    const char *name = tally_json_text_at(json, "tokens");
 
     *t = tally_tokens_empty(TALLY_BY_CHARACTERS);
     if (json_object_get(json, "count"))
         return TALLY_FAIL(
             UNSUPPORTED,
             "the run was trained on token IDs without a tokenizer; continue it with --init-from RUN --data.tokenizer PATH to store one");
-    TALLY_TRY(read_kind(t, json_string_value(json_object_get(json, "tokens"))));
+    for (tally_token_kind kind = TALLY_BY_BYTES; kind <= TALLY_BY_BPE; kind++)
+        if (strcmp(name, kinds[kind]) == 0) t->kind = kind;
+    if (strcmp(name, kinds[t->kind]) != 0)
+        return TALLY_FAIL(FORMAT, "schema: the model was not trained on text");
     if (t->kind == TALLY_BY_BYTES) return add_bytes(t);
     if (t->kind == TALLY_BY_CHARACTERS) TALLY_TRY(open_numbers(t));
     for (size_t i = 0; i < json_array_size(words); i++) {

@@ -342,7 +342,6 @@ static void close(tally_source *s)
     tally_example_files_close(&t->files);
     tally_tokens_close(&t->tokens);
     free(t);
-    s->inner = NULL;
 }
 
 const tally_source_ops tally_source_tokenized = {

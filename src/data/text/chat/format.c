@@ -2,6 +2,7 @@
 
 #include "data/text/chat/format.h"
 
+#include "base/allocation.h"
 #include "base/text.h"
 #include "data/text/tokenizer/tokenizer.h"
 
@@ -138,14 +139,12 @@ static void write_code(tally_strbuf *to, const char *code, const char *first,
 {
     for (const char *mark; (mark = strchr(code, '$'));
          code = mark + 1, first = second) {
-        json_t *json = json_string(first ? first : "");
-        char *quoted = json_dumps(json, JSON_ENCODE_ANY);
+        json_auto_t *json = json_string(first ? first : "");
+        TALLY_SCOPED char *quoted = json_dumps(json, JSON_ENCODE_ANY);
 
         tally_strbuf_add(to, code, (size_t)(mark - code));
         tally_strbuf_add_text(to, quoted);
         to->failed |= !quoted;
-        free(quoted);
-        json_decref(json);
     }
     tally_strbuf_add_text(to, code);
 }

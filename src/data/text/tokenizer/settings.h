@@ -27,6 +27,9 @@ size_t tally_tokenizer_max_length(const char *folder, size_t context);
 /* Whether a key may name a special token, as "pad_token" does. */
 bool tally_is_token_key(const char *key);
 
+/* A token is a string, or an object with its flags. */
+const char *tally_token_content(const json_t *token);
+
 /* The prepend_scheme of the Metaspace step that transformers uses in place of the steps
  * in the tokenizer.json of a LlamaTokenizer; otherwise NULL. */
 const char *tally_tokenizer_settings_metaspace(const json_t *settings);

@@ -5,18 +5,9 @@
 #include "data/text/tokenizer/word_list.h"
 
 #include "data/json.h"
+#include "data/text/tokenizer/settings.h"
 
 #include <string.h>
-
-static const char *special_token(const json_t *settings, const char *key,
-                                 const char *usual)
-{
-    const json_t *token = json_object_get(settings, key);
-    const char *text = json_is_string(token) ? json_string_value(token)
-                                             : tally_json_text_at(token, "content");
-
-    return *text ? text : usual;
-}
 
 static tally_status read_lines(json_t *vocabulary, tally_passage text, const char *name)
 {
@@ -54,7 +45,8 @@ tally_status tally_word_list_read(json_t **file, tally_passage text,
 
     TALLY_TRY(read_lines(vocabulary, text, name));
     for (size_t i = 0; i < SPECIAL; i++) {
-        word[i] = special_token(settings, special[i][0], special[i][1]);
+        word[i] = tally_token_content(json_object_get(settings, special[i][0]));
+        if (!*word[i]) word[i] = special[i][1];
         if (json_object_get(vocabulary, word[i]))
             json_array_append_new(
                 added, json_pack("{s:s, s:b}", "content", word[i], "special", true));
