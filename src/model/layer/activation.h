@@ -47,4 +47,8 @@ static inline void activation_backward(const tally_layer *l, const tally_real *w
     if (dx) tally_activation_backward(&a, saved ? saved : dy, dy, batch * l->in, dx);
 }
 
+#define ACTIVATION_FUNCTIONS                                                           \
+    .shape = tally_layer_keep_shape, .forward = activation_forward,                    \
+    .backward = activation_backward, .define = activation_define
+
 #endif

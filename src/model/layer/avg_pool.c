@@ -25,20 +25,15 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-static tally_sizes whole_image(const tally_layer *l)
-{
-    return (tally_sizes){
-        2, {l->from.size[1], l->from.size[2]}
-    };
-}
-
 static tally_status find_window(const tally_layer *l, tally_sliding *s)
 {
     const avg_pool *o = l->options;
     tally_sizes size = o->size;
 
     for (size_t i = 0; i < size.count; i++)
-        if (size.at[i] == 0) size = whole_image(l);
+        if (size.at[i] == 0)
+            size = (tally_sizes){
+                .count = 2, .at[0] = l->from.size[1], .at[1] = l->from.size[2]};
     return tally_layer_slide(l, (tally_sliding_sizes){&size, &o->stride, &o->pad, NULL},
                              s);
 }

@@ -38,8 +38,7 @@ static tally_status shape(tally_layer *l, tally_layout *layout)
 
     TALLY_TRY(tally_norm_shape(l, layout));
     TALLY_TRY(tally_layer_buffer(l, "mean", 1, &channels, 0));
-    TALLY_TRY(tally_layer_buffer(l, "variance", 1, &channels, 1));
-    return TALLY_OK;
+    return tally_layer_buffer(l, "variance", 1, &channels, 1);
 }
 
 static tally_node *train(const batch_norm *o, tally_graph *g, tally_node *x,

@@ -47,14 +47,6 @@ static tally_status init(const tally_layer *l, uint64_t seed, tally_real *w)
     return TALLY_OK;
 }
 
-/* The layer whose tensors come first in the vector has nobody below that needs dx. */
-static double flops(const tally_layer *l, size_t batch)
-{
-    double products = l->span.first == 0 ? 2 : 3;
-
-    return 2 * products * (double)batch * (double)l->in * (double)l->out;
-}
-
 static const tally_activation identity = {.kind = TALLY_ACTIVATION_IDENTITY};
 
 static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *const *x,
@@ -108,7 +100,7 @@ const tally_layer_ops tally_layer_dense = {
     .forward = forward,
     .backward = backward,
     .parted = true,
-    .flops = flops,
+    .flops = tally_layer_dense_flops,
     .takes_epilogue = true,
     .define = define,
     .multiplies = true,

@@ -37,8 +37,5 @@ const tally_layer_ops tally_layer_gelu = {
               .paper = "arXiv:1606.08415",
               .options = options,
               .options_size = sizeof(gelu)},
-    .shape = tally_layer_keep_shape,
-    .forward = activation_forward,
-    .backward = activation_backward,
-    .define = activation_define,
+    ACTIVATION_FUNCTIONS,
 };

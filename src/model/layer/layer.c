@@ -61,8 +61,7 @@ tally_status tally_layer_make(tally_layer *l, const char *spec, size_t number,
     l->span = (tally_span){first, layout->length - first};
     l->tensors = layout->count - l->first_tensor;
     close_shape(l);
-    TALLY_TRY(check_width(l, "output", l->out));
-    return TALLY_OK;
+    return check_width(l, "output", l->out);
 }
 
 tally_status tally_layer_open(tally_layer *l, const char *spec, size_t in,
@@ -92,6 +91,14 @@ tally_status tally_layer_keep_shape(tally_layer *l, tally_layout *layout)
     (void)layout;
     l->out = l->in;
     return TALLY_OK;
+}
+
+/* The first layer with weights needs no input gradient. */
+double tally_layer_dense_flops(const tally_layer *l, size_t batch)
+{
+    double products = l->span.first == 0 ? 2 : 3;
+
+    return 2 * products * (double)batch * (double)l->in * (double)l->out;
 }
 
 tally_status tally_layer_tensor(const tally_layer *l, tally_layout *layout,

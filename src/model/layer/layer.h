@@ -49,4 +49,7 @@ tally_node *tally_layer_rows(const tally_layer *l, tally_graph *g, tally_node *x
 /* The shape of an activation: as many values out as in, and no tensors. */
 tally_status tally_layer_keep_shape(tally_layer *l, tally_layout *layout);
 
+/* The `flops` of a fully connected layer. */
+double tally_layer_dense_flops(const tally_layer *l, size_t batch);
+
 #endif

@@ -35,10 +35,7 @@ const tally_layer_ops tally_layer_leaky_relu = {
               .paper = "Maas et al. 2013",
               .options = options,
               .options_size = sizeof(leaky_relu)},
-    .shape = tally_layer_keep_shape,
-    .forward = activation_forward,
-    .backward = activation_backward,
+    ACTIVATION_FUNCTIONS,
     .in_place = true,
     .slope = slope_of,
-    .define = activation_define,
 };

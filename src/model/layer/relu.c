@@ -23,10 +23,7 @@ const tally_layer_ops tally_layer_relu = {
     .about = {.name = "relu",
               .brief = "rectified linear unit, max(x, 0)",
               .paper = "Nair and Hinton 2010"},
-    .shape = tally_layer_keep_shape,
-    .forward = activation_forward,
-    .backward = activation_backward,
+    ACTIVATION_FUNCTIONS,
     .in_place = true,
     .slope = slope_of,
-    .define = activation_define,
 };

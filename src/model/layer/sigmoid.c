@@ -17,9 +17,6 @@ const tally_layer_ops tally_layer_sigmoid = {
     .about = {.name = "sigmoid",
               .brief = "logistic sigmoid, 1 / (1 + exp(-x))",
               .paper = "Rumelhart et al. 1986"},
-    .shape = tally_layer_keep_shape,
-    .forward = activation_forward,
-    .backward = activation_backward,
+    ACTIVATION_FUNCTIONS,
     .in_place = true,
-    .define = activation_define,
 };

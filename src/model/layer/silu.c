@@ -18,8 +18,5 @@ const tally_layer_ops tally_layer_silu = {
     .about = {.name = "silu",
               .brief = "SiLU (swish) activation, x sigmoid(x)",
               .paper = "arXiv:1702.03118"},
-    .shape = tally_layer_keep_shape,
-    .forward = activation_forward,
-    .backward = activation_backward,
-    .define = activation_define,
+    ACTIVATION_FUNCTIONS,
 };

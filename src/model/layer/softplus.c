@@ -18,8 +18,5 @@ const tally_layer_ops tally_layer_softplus = {
     .about = {.name = "softplus",
               .brief = "softplus, ln(1 + exp(x)): a smooth ReLU",
               .paper = "Dugas et al. 2000"},
-    .shape = tally_layer_keep_shape,
-    .forward = activation_forward,
-    .backward = activation_backward,
-    .define = activation_define,
+    ACTIVATION_FUNCTIONS,
 };

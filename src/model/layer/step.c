@@ -21,10 +21,7 @@ const tally_layer_ops tally_layer_step = {
              "step function: 1 for positive inputs, else 0; its gradient is zero", //
          .paper = "McCulloch and Pitts 1943",
                 .brings = "provides unit_step"},
-    .shape = tally_layer_keep_shape,
-    .forward = activation_forward,
-    .backward = activation_backward,
+    ACTIVATION_FUNCTIONS,
     .in_place = true,
-    .define = activation_define,
     .flat = true,
 };

@@ -16,9 +16,6 @@ const tally_layer_ops tally_layer_tanh = {
     .about = {.name = "tanh",
               .brief = "hyperbolic tangent",
               .paper = "LeCun et al. 1998"},
-    .shape = tally_layer_keep_shape,
-    .forward = activation_forward,
-    .backward = activation_backward,
+    ACTIVATION_FUNCTIONS,
     .in_place = true,
-    .define = activation_define,
 };

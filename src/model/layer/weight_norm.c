@@ -55,14 +55,6 @@ static tally_status init(const tally_layer *l, uint64_t seed, tally_real *w)
     return TALLY_OK;
 }
 
-/* The first layer with weights needs no input gradient. */
-static double flops(const tally_layer *l, size_t batch)
-{
-    double products = l->span.first == 0 ? 2 : 3;
-
-    return 2 * products * (double)batch * (double)l->in * (double)l->out;
-}
-
 static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *const *x,
                           tally_node *const *w)
 {
@@ -84,6 +76,6 @@ const tally_layer_ops tally_layer_weight_norm = {
               .options_size = sizeof(weight_norm)},
     .shape = shape,
     .init = init,
-    .flops = flops,
+    .flops = tally_layer_dense_flops,
     .define = define,
 };
