@@ -40,18 +40,11 @@ static void round_range(const void *context, size_t first, size_t end)
         r.to[i] = precision_narrow(r.x[i] * back, f) * unit;
 }
 
-static void round_each(const void *context, const tally_real *x, size_t n,
-                       tally_real *to)
-{
-    tally_share_range(n, 1, round_range,
-                      &(precision_rounding){context, x, to, precision_largest(x, n)});
-}
-
 const tally_precision_ops tally_precision_fp8 = {
     .about = {.name = "fp8",
               .brief = "matrix multiplications in 8-bit floating point",
               .paper = "arXiv:2209.05433",
               .options = options,
               .options_size = sizeof(fp8)},
-    .round = round_each,
+    .round = precision_round_scaled,
 };

@@ -19,16 +19,9 @@ static void round_range(const void *context, size_t first, size_t end)
         r.to[i] = PRECISION_ROUND(r.x[i] * back) * unit;
 }
 
-static void round_each(const void *context, const tally_real *x, size_t n,
-                       tally_real *to)
-{
-    tally_share_range(n, 1, round_range,
-                      &(precision_rounding){context, x, to, precision_largest(x, n)});
-}
-
 const tally_precision_ops tally_precision_int8 = {
     .about = {.name = "int8",
               .brief = "matrix multiplications in 8-bit integers",
               .paper = "arXiv:1712.05877"},
-    .round = round_each,
+    .round = precision_round_scaled,
 };

@@ -40,18 +40,11 @@ static void round_range(const void *context, size_t first, size_t end)
     }
 }
 
-static void round_each(const void *context, const tally_real *x, size_t n,
-                       tally_real *to)
-{
-    tally_share_range(n, 1, round_range,
-                      &(precision_rounding){context, x, to, precision_largest(x, n)});
-}
-
 const tally_precision_ops tally_precision_lns = {
     .about = {.name = "lns",
               .brief = "matrix multiplications in a logarithmic number system",
               .paper = "arXiv:2106.13914",
               .options = options,
               .options_size = sizeof(lns)},
-    .round = round_each,
+    .round = precision_round_scaled,
 };

@@ -68,6 +68,17 @@ static inline tally_real precision_largest(const tally_real *x, size_t n)
     return largest;
 }
 
+/* A file that includes this header defines the work of its format. */
+static void round_range(const void *context, size_t first, size_t end);
+
+/* The `round` of a format with a per-tensor scale. */
+static inline void precision_round_scaled(const void *options, const tally_real *x,
+                                          size_t n, tally_real *to)
+{
+    tally_share_range(n, 1, round_range,
+                      &(precision_rounding){options, x, to, precision_largest(x, n)});
+}
+
 /* A float format: `digits` mantissa bits, exponents from `least` on, and no finite
  * value above `most`. */
 typedef struct precision_format {
