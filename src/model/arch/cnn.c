@@ -60,7 +60,7 @@ static tally_status build(const void *chosen, tally_net *net, size_t features,
         if (side > 1) TALLY_TRY(tally_net_add(net, "max_pool"));
     }
     tally_mlp_between between = {"relu", o->dropout};
-    return tally_mlp_build(net, &o->hidden, between, o->init, classes);
+    return tally_mlp_build(net, NULL, &o->hidden, between, o->init, classes);
 }
 
 const tally_model_ops tally_model_cnn = {

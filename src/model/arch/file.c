@@ -13,6 +13,7 @@
 
 #include "base/file.h"
 
+#include "base/allocation.h"
 #include "model/arch/layer_file.h"
 #include "model/branch.h"
 #include "model/model.h"
@@ -101,53 +102,43 @@ static tally_status add_lines(const char *path, const tally_lines *l, tally_net 
     return TALLY_OK;
 }
 
-/* Turns the option `lines` into the text of a file. */
-static tally_status split(const char *text, char **bytes, size_t *n)
+/* The file name for errors. */
+static const char *name_of(const file *o)
 {
-    char *copy = strdup(text);
-
-    if (!copy) return TALLY_FAIL(MEMORY, "no memory for the lines of a model");
-    for (char *p = strchr(copy, ';'); p; p = strchr(p, ';'))
-        *p = '\n';
-    *bytes = copy;
-    *n = strlen(copy);
-    return TALLY_OK;
+    return o->path ? o->path : "lines";
 }
 
-/* *name <- the file name for errors.  lines must be closed, also after a failure. */
-static tally_status read_lines(const file *o, tally_lines *lines, const char **name)
+static tally_status read_lines(const file *o, tally_lines *lines)
 {
-    char *bytes = NULL;
+    TALLY_SCOPED char *bytes = NULL;
     size_t n = 0;
 
-    *lines = (tally_lines){0};
-    *name = o->path ? o->path : "lines";
     if (!o->path && !o->lines)
         return TALLY_FAIL(OPTION,
                           "model file needs path=FILE, a text file with one layer per "
                           "line, or lines=LAYER;LAYER;...");
-    if (o->path)
+    if (o->path) {
         TALLY_TRY(tally_file_read(o->path, BYTES_MOST, &bytes, &n));
-    else
-        TALLY_TRY(split(o->lines, &bytes, &n));
-    tally_status status = tally_lines_read(lines, *name, (const uint8_t *)bytes, n);
-    free(bytes);
-    if (status || lines->count <= LINES_MAX) return status;
-    return TALLY_FAIL(FORMAT, "%s has %zu layers, which exceeds the limit of %d", *name,
-                      lines->count, LINES_MAX);
+    } else {
+        bytes = strdup(o->lines);
+        if (!bytes) return TALLY_FAIL(MEMORY, "no memory for the lines of a model");
+        for (; bytes[n]; n++)
+            if (bytes[n] == ';') bytes[n] = '\n';
+    }
+    TALLY_TRY(tally_lines_read(lines, name_of(o), (const uint8_t *)bytes, n));
+    if (lines->count <= LINES_MAX) return TALLY_OK;
+    return TALLY_FAIL(FORMAT, "%s has %zu layers, which exceeds the limit of %d",
+                      name_of(o), lines->count, LINES_MAX);
 }
 
 static tally_status build(const void *chosen, tally_net *net, size_t features,
                           size_t classes)
 {
-    const char *name;
-    tally_lines lines;
+    __attribute__((cleanup(tally_lines_close))) tally_lines lines = {0};
 
     (void)features;
-    tally_status status = read_lines(chosen, &lines, &name);
-    if (!status) status = add_lines(name, &lines, net, classes);
-    tally_lines_close(&lines);
-    return status;
+    TALLY_TRY(read_lines(chosen, &lines));
+    return add_lines(name_of(chosen), &lines, net, classes);
 }
 
 /* "conv:out=16,size=3" and "relu" -> "conv out=16 size=3;relu"; no value of an option
@@ -178,15 +169,12 @@ static tally_status join(const tally_lines *l, const char *name, char **text)
 static tally_status hold(void *chosen)
 {
     file *o = chosen;
-    const char *name;
     char *text = NULL;
-    tally_lines lines;
+    __attribute__((cleanup(tally_lines_close))) tally_lines lines = {0};
 
     if (!o->path) return TALLY_OK;
-    tally_status status = read_lines(o, &lines, &name);
-    if (!status) status = join(&lines, name, &text);
-    tally_lines_close(&lines);
-    TALLY_TRY(status);
+    TALLY_TRY(read_lines(o, &lines));
+    TALLY_TRY(join(&lines, o->path, &text));
     free(o->path);
     free(o->lines);
     o->path = NULL;

@@ -38,9 +38,8 @@ static tally_status build(const void *chosen, tally_net *net, size_t features,
     (void)features;
     for (size_t i = 0; i < hidden.count; i++)
         hidden.at[i] = o->hidden;
-    TALLY_TRY(tally_mlp_build(net, &hidden, (tally_mlp_between){"relu", 0}, o->init,
-                              classes));
-    return TALLY_OK;
+    return tally_mlp_build(net, NULL, &hidden, (tally_mlp_between){"relu", 0}, o->init,
+                           classes);
 }
 
 const tally_model_ops tally_model_gamlp = {

@@ -45,7 +45,7 @@ static tally_status build(const void *chosen, tally_net *net, size_t features,
     (void)features;
     TALLY_TRY(add_stage(o, net, 6, 2));
     TALLY_TRY(add_stage(o, net, 16, tally_net_image_side(net) < 6 ? 2 : 0));
-    return tally_mlp_build(net, &hidden, (tally_mlp_between){"relu", 0}, o->init,
+    return tally_mlp_build(net, NULL, &hidden, (tally_mlp_between){"relu", 0}, o->init,
                            classes);
 }
 

@@ -59,9 +59,9 @@ static tally_status add_dense(tally_net *net, uint64_t out, int how)
                           (int)length, init);
 }
 
-tally_status tally_mlp_build_for(tally_net *net, const char *sparse,
-                                 const tally_sizes *hidden, tally_mlp_between between,
-                                 int init, size_t classes)
+tally_status tally_mlp_build(tally_net *net, const char *sparse,
+                             const tally_sizes *hidden, tally_mlp_between between,
+                             int init, size_t classes)
 {
     const bool is_sparse = sparse && *tally_alias_truth(sparse) == 't';
 
@@ -80,14 +80,7 @@ tally_status tally_mlp_build_for(tally_net *net, const char *sparse,
         if (between.dropout > 0)
             TALLY_TRY(tally_net_addf(net, "dropout:rate=%.17g", between.dropout));
     }
-    TALLY_TRY(add_dense(net, classes, init));
-    return TALLY_OK;
-}
-
-tally_status tally_mlp_build(tally_net *net, const tally_sizes *hidden,
-                             tally_mlp_between between, int init, size_t classes)
-{
-    return tally_mlp_build_for(net, NULL, hidden, between, init, classes);
+    return add_dense(net, classes, init);
 }
 
 /* "leaky_relu:slope=0.01": an option of the layer is the mlp's of the same name. */
@@ -126,9 +119,7 @@ static tally_status build(const void *chosen, tally_net *net, size_t features,
     bool active = strcmp(name, "identity") != 0;
     if (active) TALLY_TRY(spell_activation(o, name, spec, sizeof spec));
     tally_mlp_between between = {active ? spec : NULL, o->dropout};
-    TALLY_TRY(
-        tally_mlp_build_for(net, o->sparse, &o->hidden, between, o->init, classes));
-    return TALLY_OK;
+    return tally_mlp_build(net, o->sparse, &o->hidden, between, o->init, classes);
 }
 
 static const char declaration[] = "provides optional_table\n"

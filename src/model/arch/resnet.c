@@ -66,8 +66,7 @@ static tally_status add_block(const resnet *o, tally_net *net, size_t out,
         TALLY_TRY(add_conv(o, net, out, 1, stride));
     }
     TALLY_TRY(tally_branch_close(&around, net));
-    TALLY_TRY(tally_net_add(net, "relu"));
-    return TALLY_OK;
+    return tally_net_add(net, "relu");
 }
 
 static tally_status build(const void *chosen, tally_net *net, size_t features,

@@ -27,8 +27,8 @@ static tally_status build(const void *chosen, tally_net *net, size_t features,
     const tally_sizes hidden = {.count = 0};
 
     (void)features;
-    return tally_mlp_build_for(net, o->sparse, &hidden, (tally_mlp_between){0}, o->init,
-                               classes);
+    return tally_mlp_build(net, o->sparse, &hidden, (tally_mlp_between){0}, o->init,
+                           classes);
 }
 
 const tally_model_ops tally_model_softmax = {
