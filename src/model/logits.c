@@ -104,20 +104,26 @@ static tally_status compute_texts(tally_logits *l, const tally_net *net,
     return TALLY_OK;
 }
 
-tally_status tally_logits_compute_sparse(tally_logits *l, const tally_real *w,
-                                         const tally_sparse_batch *x, tally_real *z)
+/* The samples are `sparse`, or else `dense`. */
+static tally_status compute_rows(tally_logits *l, const tally_real *w,
+                                 const tally_sparse_batch *sparse,
+                                 const tally_real *dense, size_t count, tally_real *z)
 {
     const tally_net *net = tally_net_of(&l->net);
-    const size_t batch = tally_min(x->count, largest_batch(net));
+    const size_t batch = tally_min(count, largest_batch(net));
 
     if (batch > l->capacity) TALLY_TRY(plan(l, net, batch));
-    for (size_t first = 0; first < x->count; first += batch) {
-        const tally_sparse_batch part =
-            tally_sparse_batch_slice(x, first, tally_min(x->count - first, batch));
+    for (size_t first = 0; first < count; first += batch) {
         tally_graph_pass pass = {.buffers = l->net.buffers, .weight = 1};
+        tally_sparse_batch part;
 
-        pass.count[0] = part.count;
-        tally_sparse_bind(&pass, &part);
+        pass.count[0] = tally_min(count - first, batch);
+        if (sparse) {
+            part = tally_sparse_batch_slice(sparse, first, pass.count[0]);
+            tally_sparse_bind(&pass, &part);
+        } else {
+            pass.input[NET_SAMPLES] = dense + first * l->net.source->features;
+        }
         pass.input[NET_WEIGHTS] = w;
         pass.output[0] = z + first * net->layers[net->count - 1].out;
         TALLY_TRY(tally_graph_plan_run(l->plan, &pass));
@@ -125,9 +131,21 @@ tally_status tally_logits_compute_sparse(tally_logits *l, const tally_real *w,
     return TALLY_OK;
 }
 
-static tally_status compute_compressed(tally_logits *l, const tally_real *w,
-                                       const tally_real *x, size_t count, tally_real *z)
+tally_status tally_logits_compute_sparse(tally_logits *l, const tally_real *w,
+                                         const tally_sparse_batch *x, tally_real *z)
 {
+    return compute_rows(l, w, x, NULL, x->count, z);
+}
+
+tally_status tally_logits_compute(tally_logits *l, const tally_real *w,
+                                  const tally_real *x, size_t count, tally_real *z)
+{
+    const tally_net *net = tally_net_of(&l->net);
+
+    if (!net || net->count == 0)
+        return TALLY_FAIL(UNSUPPORTED, "the model has no layers");
+    if (net->has_example_labels) return compute_texts(l, net, w, x, count, z);
+    if (!tally_net_takes_sparse(net)) return compute_rows(l, w, NULL, x, count, z);
     const size_t features = l->net.source->features;
 
     TALLY_TRY(tally_sparse_batch_begin(&l->compressed, count));
@@ -135,30 +153,4 @@ static tally_status compute_compressed(tally_logits *l, const tally_real *w,
         TALLY_TRY(
             tally_sparse_batch_add_dense(&l->compressed, x + i * features, features));
     return tally_logits_compute_sparse(l, w, &l->compressed, z);
-}
-
-tally_status tally_logits_compute(tally_logits *l, const tally_real *w,
-                                  const tally_real *x, size_t count, tally_real *z)
-{
-    size_t layer_count;
-    const tally_layer *layers = tally_net_layers(&l->net, &layer_count);
-
-    if (layer_count == 0) return TALLY_FAIL(UNSUPPORTED, "the model has no layers");
-    if (layers->net->has_example_labels)
-        return compute_texts(l, layers->net, w, x, count, z);
-    if (tally_net_takes_sparse(layers->net))
-        return compute_compressed(l, w, x, count, z);
-    const size_t most = largest_batch(layers->net), batch = count < most ? count : most;
-
-    if (batch > l->capacity) TALLY_TRY(plan(l, layers->net, batch));
-    for (size_t first = 0; first < count; first += batch) {
-        tally_graph_pass pass = {.buffers = l->net.buffers, .weight = 1};
-
-        pass.count[0] = count - first < batch ? count - first : batch;
-        pass.input[NET_SAMPLES] = x + first * l->net.source->features;
-        pass.input[NET_WEIGHTS] = w;
-        pass.output[0] = z + first * layers[layer_count - 1].out;
-        TALLY_TRY(tally_graph_plan_run(l->plan, &pass));
-    }
-    return TALLY_OK;
 }
