@@ -23,6 +23,7 @@
 
 #include "model/forward_gradient.h"
 
+#include "base/allocation.h"
 #include "graph/graph.h"
 #include "kernels/random/random.h"
 #include "model/activity_perturbation.h"
@@ -306,14 +307,9 @@ void tally_blockwise_nodes(tally_graph *g, const tally_blockwise *how,
                            const tally_loss *loss, tally_node *z, tally_node *target,
                            net_heads *heads)
 {
-    work k = {g, how, net, w, loss, target, NULL, heads};
+    TALLY_SCOPED tally_node **dw = net_allocate_nodes(g, w->count + 1);
 
-    k.dw = calloc(w->count + 1, sizeof(tally_node *));
-    if (k.dw)
-        derive(&k, z);
-    else
-        tally_graph_refuse(g, TALLY_MEMORY, "no memory for %zu tensors", w->count);
-    free(k.dw);
+    if (dw) derive(&(work){g, how, net, w, loss, target, dw, heads}, z);
 }
 
 tally_status tally_heads_draw(net_heads *heads, uint64_t seed)

@@ -33,9 +33,6 @@ tally_status tally_net_blockwise_gradient(tally_objective *f, const tally_real *
                                           tally_samples s, tally_real *g,
                                           tally_listener l, tally_score *score);
 
-/* Releases only the memory of the gradient's graph. */
-void tally_net_release_gradient(tally_objective *f);
-
 /* ---- for net.c and graphs.c ---- */
 
 /* The fixed random weights of the local heads, in the order of their nodes. */

@@ -261,11 +261,8 @@ static void build(net_graphs *n, tally_graph *g, const struct recipe *r)
             tally_graph_round_by(g, n->precision.ops->round, n->precision.options);
     }
     b.logits = row_per_label(&b, tally_net_nodes(&n->net, g, r->higher_order, &b.w));
-    b.scratch = calloc(3 * b.w.count + 1, sizeof(tally_node *));
-    if (!b.scratch)
-        tally_graph_refuse(g, TALLY_MEMORY, "no memory for %zu tensors", b.w.count);
-    else if (!g->status)
-        r->add(&b);
+    b.scratch = net_allocate_nodes(g, 3 * b.w.count + 1);
+    if (b.scratch && !g->status) r->add(&b);
     if (n->recompute && !r->higher_order && !r->emulates && !g->status)
         tally_net_recompute(&n->net, g, &b.w);
     free(b.scratch);
@@ -317,8 +314,7 @@ tally_status net_graphs_plan(net_graphs *n, net_quantity quantity)
 
     if (!g) return TALLY_FAIL(MEMORY, "no memory for a graph");
     build(n, g, &recipes[quantity]);
-    TALLY_TRY(tally_graph_plan_open(&n->plan[quantity], g, n->batch_size));
-    return TALLY_OK;
+    return tally_graph_plan_open(&n->plan[quantity], g, n->batch_size);
 }
 
 void net_graphs_release(net_graphs *n, net_quantity quantity)
@@ -372,8 +368,7 @@ tally_status net_graphs_run(net_graphs *n, const net_call *call,
     }
     if (call->boundary)
         return net_boundary_run(n->plan[call->quantity], pass, call->boundary);
-    TALLY_TRY(tally_graph_plan_run(n->plan[call->quantity], &pass));
-    return TALLY_OK;
+    return tally_graph_plan_run(n->plan[call->quantity], &pass);
 }
 
 void net_graphs_close(net_graphs *n)

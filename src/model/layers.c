@@ -57,8 +57,7 @@ tally_status tally_net_add(tally_net *net, const char *spec)
     }
     grown[net->count++] = (tally_layer){
         .from = *shape_at(net, index), .kept = net->kept, .net = net, .reads = {index}};
-    TALLY_TRY(tally_layer_make(&grown[index], spec, number, net->layout));
-    return TALLY_OK;
+    return tally_layer_make(&grown[index], spec, number, net->layout);
 }
 
 tally_status tally_net_addf(tally_net *net, const char *format, ...)
@@ -161,7 +160,7 @@ tally_status tally_net_build(tally_net *net, const char *model, const tally_sour
     tally_options_close(about, options);
     TALLY_TRY(status);
     size_t width = net->count ? net->layers[net->count - 1].out : s->features,
-           wanted = s->classes * (s->labels ? s->labels : 1);
+           wanted = s->classes * net->labels;
 
     if (net->has_example_labels && shape_at(net, net->count)->set != 2)
         return TALLY_FAIL(
@@ -314,6 +313,14 @@ void tally_net_weights_close(net_weights *w)
     free(w->layer);
     free(w->y);
     free(w->perturbed);
+}
+
+tally_node **net_allocate_nodes(tally_graph *g, size_t count)
+{
+    tally_node **nodes = tally_allocate(count, sizeof(tally_node *));
+
+    if (!nodes) tally_graph_refuse(g, TALLY_MEMORY, "no memory for %zu tensors", count);
+    return nodes;
 }
 
 static tally_node *add_weights(tally_graph *g, net_weights *w, size_t offset,

@@ -322,11 +322,6 @@ static net_quantity blockwise_quantity(const net_graphs *graphs)
     return graphs->blockwise.forward ? NET_FORWARD_GRADIENT : NET_LOCAL_GRADIENT;
 }
 
-void tally_net_release_gradient(tally_objective *f)
-{
-    net_graphs_release(&((network *)f->inner)->graphs, NET_GRADIENT);
-}
-
 tally_status tally_net_plan_blockwise(tally_objective *f, const tally_blockwise *how)
 {
     net_graphs *graphs = &((network *)f->inner)->graphs;
@@ -338,7 +333,7 @@ tally_status tally_net_plan_blockwise(tally_objective *f, const tally_blockwise 
     TALLY_TRY(use_dense_batches(f));
     graphs->blockwise = *how;
     TALLY_TRY(net_graphs_plan(graphs, blockwise_quantity(graphs)));
-    tally_net_release_gradient(f);
+    net_graphs_release(graphs, NET_GRADIENT);
     return tally_heads_draw(&graphs->heads, how->seed);
 }
 
@@ -395,8 +390,7 @@ static tally_status open_network(tally_objective *f, const net_options *o)
     if (o->is_inference) return TALLY_OK;
     TALLY_TRY(net_graphs_plan(graphs, graphs->is_sparse ? NET_GRADIENT_FROM_SUMS
                                                         : NET_GRADIENT));
-    TALLY_TRY(net_graphs_plan(graphs, NET_LOSS));
-    return TALLY_OK;
+    return net_graphs_plan(graphs, NET_LOSS);
 }
 
 tally_status tally_net_open_with(tally_objective *f, const net_options *o)
@@ -405,8 +399,7 @@ tally_status tally_net_open_with(tally_objective *f, const net_options *o)
     tally_status status = open_network(f, o);
 
     if (status != TALLY_OK) tally_objective_close(f);
-    TALLY_TRY(status);
-    return TALLY_OK;
+    return status;
 }
 
 tally_status tally_net_open_in(tally_objective *f, const char *precision,

@@ -86,6 +86,9 @@ typedef struct net_weights {
 
 void tally_net_weights_close(net_weights *w);
 
+/* `count` null nodes, which the caller frees.  Without memory NULL, and that is the graph's error. */
+tally_node **net_allocate_nodes(tally_graph *g, size_t count);
+
 /* Adds the forward pass to g, fuses it, and returns the output for a batch.  exact:
  * derivatives beyond the first will be taken.  A shape mismatch or a missing definition
  * becomes the graph's error. */

@@ -10,8 +10,10 @@
 
 #include "model/precision/quantization.h"
 
+#include "base/allocation.h"
 #include "graph/graph.h"
 #include "graph/op/op.h"
+#include "model/net.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -110,12 +112,9 @@ void tally_quantization_nodes(tally_graph *g, tally_node *loss,
                               const tally_layout *layout, size_t weights)
 {
     const size_t forward = g->count, sums = layout->count * QUANTIZED_OPERANDS;
-    tally_node **sum = calloc(sums + 1, sizeof(tally_node *));
+    TALLY_SCOPED tally_node **sum = net_allocate_nodes(g, sums + 1);
 
-    if (!sum) {
-        tally_graph_refuse(g, TALLY_MEMORY, "no memory for %zu tensors", layout->count);
-        return;
-    }
+    if (!sum) return;
     for (size_t i = 0; i < forward && !g->status; i++) {
         tally_node *y = g->nodes[i], *dy;
         size_t t = is_product(y) ? tensor_of(y->x[1], layout, weights) : layout->count;
@@ -131,5 +130,4 @@ void tally_quantization_nodes(tally_graph *g, tally_node *loss,
     }
     for (size_t i = sums; i-- > 0;)
         if (sum[i]) tally_output(g, sum[i], 0, i * FIGURES);
-    free(sum);
 }

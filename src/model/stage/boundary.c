@@ -7,6 +7,7 @@
 
 #include "model/stage/boundary.h"
 
+#include "base/allocation.h"
 #include "graph/plan.h"
 #include "model/stage/cuts.h"
 
@@ -43,12 +44,10 @@ void net_boundary_add_gradient(tally_graph *g, const tally_net *net,
                                const net_weights *w, tally_node *top, size_t in_flight)
 {
     const size_t most = 1 + w->count + net->count;
-    tally_node **at = calloc(2 * most, sizeof(tally_node *)), *seed = NULL;
+    TALLY_SCOPED tally_node **at = net_allocate_nodes(g, 2 * most);
+    tally_node *seed = NULL;
 
-    if (!at) {
-        tally_graph_refuse(g, TALLY_MEMORY, "no memory for %zu tensors", w->count);
-        return;
-    }
+    if (!at) return;
     tally_node **d = at + most;
     const size_t tied = list_tied(g, net, at + w->count), x = w->count + tied;
     const bool passes_back = tally_net_trains_before(net, net->before);
@@ -69,7 +68,6 @@ void net_boundary_add_gradient(tally_graph *g, const tally_net *net,
         tally_output(g, d[i], WEIGHT_GRADIENT, w->offset[i]);
     g->overwritten |= 1U << INPUT_GRADIENT;
     if (passes_back) tally_output(g, d[x], INPUT_GRADIENT, 0);
-    free(at);
 }
 
 tally_status net_boundary_run(tally_graph_plan *plan, tally_graph_pass pass,

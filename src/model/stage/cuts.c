@@ -2,6 +2,7 @@
 
 #include "model/stage/cuts.h"
 
+#include "base/allocation.h"
 #include "graph/recompute.h"
 #include "model/tuning/tuning.h"
 
@@ -47,19 +48,15 @@ bool tally_net_trains_before(const tally_net *net, size_t i)
 
 void tally_net_recompute(const tally_net *net, tally_graph *g, const net_weights *w)
 {
-    tally_node **cuts = calloc(net->count + 1, sizeof(tally_node *));
+    TALLY_SCOPED tally_node **cuts = net_allocate_nodes(g, net->count + 1);
     size_t count = 0;
 
-    if (!cuts) {
-        tally_graph_refuse(g, TALLY_MEMORY, "no memory for %zu layers", net->count);
-        return;
-    }
+    if (!cuts) return;
     for (size_t i = net->before; i < net->count - net->after;) {
         i = tally_net_next_cut(net, i);
         cuts[count++] = w->y[i];
     }
     tally_graph_recompute(g, cuts, count);
-    free(cuts);
 }
 
 /* Moves `own` to `all`, and leaves the tensors [first, end) in it. */

@@ -314,8 +314,7 @@ tally_status tally_safetensors_parse(tally_safetensors *t, const char *path,
     TALLY_TRY(find_header(path, at, n, &length));
     TALLY_TRY(parse_header(t, path, (const char *)at + 8, length));
     TALLY_TRY(parse_entries(t, path, at + 8 + length, n - 8 - length));
-    TALLY_TRY(check_tiling(t, path, at + 8 + length, n - 8 - length));
-    return TALLY_OK;
+    return check_tiling(t, path, at + 8 + length, n - 8 - length);
 }
 
 void tally_safetensors_close(tally_safetensors *t)

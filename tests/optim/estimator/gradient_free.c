@@ -5,6 +5,7 @@
 #include "tally/model.h"
 
 #include "model/forward_gradient.h"
+#include "model/graphs.h"
 #include "optim/estimator/estimator.h"
 #include "support/arrays.h"
 #include "support/expect.h"
@@ -302,7 +303,7 @@ Test(gradient_free, a_forward_pass_takes_less_memory_than_a_backward_one)
     tally_real *w = tally_allocate(2 * f.layout.length, sizeof *w);
     size_t before = taken();
 
-    tally_net_release_gradient(&f);
+    net_graphs_release(tally_net_graphs(&f), NET_GRADIENT);
     size_t backward = before - taken();
 
     before = taken();
