@@ -82,8 +82,9 @@ static char *take_pair(char **rest)
 tally_status tally_columns_open(tally_columns *c, const char *columns,
                                 const char *ignore)
 {
-    TALLY_SCOPED char *pairs = strdup(columns ? columns : "");
-    TALLY_SCOPED char *names = strdup(ignore ? ignore : "");
+    TALLY_SCOPED_ARENA arena = {0};
+    char *pairs = tally_arena_adopt(&arena, strdup(columns ? columns : ""));
+    char *names = tally_arena_adopt(&arena, strdup(ignore ? ignore : ""));
 
     *c = (tally_columns){json_object(), json_object(), json_object()};
     if (!pairs || !names || !c->from || !c->ignored || !c->unseen)

@@ -122,7 +122,8 @@ static json_t *parse_value(const char *text)
 
 static tally_status parse_pairs(json_t *to, const char *text)
 {
-    TALLY_SCOPED char *copy = strdup(text);
+    TALLY_SCOPED_ARENA arena = {0};
+    char *copy = tally_arena_adopt(&arena, strdup(text));
 
     if (!copy) return TALLY_FAIL(MEMORY, "no memory for template arguments");
     for (char *rest = copy, *pair; (pair = strsep(&rest, "+"));) {
