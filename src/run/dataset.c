@@ -97,13 +97,12 @@ static tally_status open_source(tally_run *run, const char *schema, char **loan)
 static tally_status record_hosts(tally_run *run)
 {
     const tally_data_group *g = tally_group_get();
+    run_internals *in = run_internals_of(run);
 
     if (!g->local || g->hosts == 1) return TALLY_OK;
-    int *host = run_internals_of(run)->data_host =
-        calloc((size_t)g->size, sizeof *host);
-
-    if (!host) return TALLY_FAIL(MEMORY, "no memory for a list of %d ranks", g->size);
-    memcpy(host, g->host, (size_t)g->size * sizeof *host);
+    in->data_host = tally_arena_allocate(&in->memory, (size_t)g->size, sizeof *g->host);
+    TALLY_TRY(tally_arena_check(&in->memory, "a list of %d ranks", g->size));
+    memcpy(in->data_host, g->host, (size_t)g->size * sizeof *g->host);
     return TALLY_OK;
 }
 

@@ -17,7 +17,6 @@
 typedef struct run_balance {
     batch_shares shares;  /* samples.workers is 0 where all batches are equal */
     uint64_t micro_batch; /* with batch normalization, this rank's largest; else 0 */
-    tally_arena memory;
 } run_balance;
 
 /* Once the data is open: checks --pipeline-shares, or with --balance sets it.  earlier: how the
@@ -39,11 +38,10 @@ tally_status run_plan_shares(tally_run *run);
 
 /* Sets up the ranks' shares of the batch, once the learner is open.  Collective. */
 tally_status run_open_shares(tally_run *run);
-void run_close_shares(tally_run *run);
 
-/* Sets the changes of b->shares to those of a run folder on the host of rank 0.  Collective. */
-tally_status run_read_shares(run_balance *b, const char *folder, const char *resumed,
-                             tally_comm *c);
+/* Sets the changes of the shares to those of the run folder that --batch-shares names, on the host of
+ * rank 0.  Collective. */
+tally_status run_read_shares(tally_run *run);
 
 /* Adds the changes that were read to a manifest, before the first step.  False: no memory. */
 bool run_store_shares(const batch_shares *s, json_t *manifest);

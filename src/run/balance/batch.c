@@ -157,14 +157,11 @@ static tally_status check_limits(const tally_items *samples, const uint64_t *cou
     return TALLY_OK;
 }
 
-static tally_status take_given(const tally_run *run, run_balance *b, double *ratios)
+static tally_status take_given(tally_run *run, batch_shares *s, double *ratios)
 {
-    const char *text = run->options->batch_shares;
-    batch_shares *s = &b->shares;
-
-    TALLY_TRY(tally_shares_parse(text, NULL)
+    TALLY_TRY(tally_shares_parse(run->options->batch_shares, NULL)
                   ? take_ratios(run, s, ratios)
-                  : run_read_shares(b, text, run->resume, run->comm));
+                  : run_read_shares(run));
     for (size_t i = 0; i < s->change_count; i++)
         TALLY_TRY(
             check_limits(&s->samples, s->changes + i * (1 + s->samples.workers) + 1));
@@ -175,6 +172,7 @@ tally_status run_open_shares(tally_run *run)
 {
     run_balance *b = &run_internals_of(run)->balance;
     batch_shares *s = &b->shares;
+    tally_arena *memory = &run_internals_of(run)->memory;
     const size_t n = s->samples.workers;
 
     if (n == 0) {
@@ -182,11 +180,11 @@ tally_status run_open_shares(tally_run *run)
             run->comm->rank == 0 && run->observer.warned && run_can_balance(run);
         return TALLY_OK;
     }
-    uint64_t *max = tally_arena_allocate(&b->memory, n, sizeof *max);
-    double *ratios = tally_arena_allocate(&b->memory, n, sizeof *ratios);
+    uint64_t *max = tally_arena_allocate(memory, n, sizeof *max);
+    double *ratios = tally_arena_allocate(memory, n, sizeof *ratios);
 
-    s->counts = tally_arena_allocate(&b->memory, n, sizeof *s->counts);
-    TALLY_TRY(tally_agree(run->comm, tally_arena_check(&b->memory, "%zu shares", n)));
+    s->counts = tally_arena_allocate(memory, n, sizeof *s->counts);
+    TALLY_TRY(tally_agree(run->comm, tally_arena_check(memory, "%zu shares", n)));
     s->samples.total = run_planned_batch(run);
     if (b->micro_batch) {
         TALLY_TRY(comm_gather_all(run->comm, &b->micro_batch, sizeof *max, max));
@@ -199,10 +197,5 @@ tally_status run_open_shares(tally_run *run)
         s->counts[r] = tally_shard(s->samples.total, (int)r, (int)n).count;
     run->learner->shares = s;
     return s->is_measured ? TALLY_OK
-                          : tally_agree(run->comm, take_given(run, b, ratios));
-}
-
-void run_close_shares(tally_run *run)
-{
-    if (run->internals) tally_arena_free(&run_internals_of(run)->balance.memory);
+                          : tally_agree(run->comm, take_given(run, s, ratios));
 }

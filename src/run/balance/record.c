@@ -10,6 +10,7 @@
 #include "data/json.h"
 #include "run/balance/balance.h"
 #include "run/checkpoint/description.h"
+#include "run/internals.h"
 #include "run/metrics/metrics.h"
 
 #include <string.h>
@@ -141,22 +142,22 @@ static tally_status read_changes(record *r, const char *resumed)
     return TALLY_OK;
 }
 
-tally_status run_read_shares(run_balance *b, const char *folder, const char *resumed,
-                             tally_comm *c)
+tally_status run_read_shares(tally_run *run)
 {
-    record r = {.folder = folder, .samples = &b->shares.samples};
-    const tally_status status = c->rank == 0 ? read_changes(&r, resumed) : TALLY_OK;
+    batch_shares *s = &run_internals_of(run)->balance.shares;
+    tally_arena *memory = &run_internals_of(run)->memory;
+    tally_comm *c = run->comm;
+    record r = {.folder = run->options->batch_shares, .samples = &s->samples};
+    const tally_status status = c->rank == 0 ? read_changes(&r, run->resume) : TALLY_OK;
     const size_t bytes = width_of(&r) * sizeof *r.changes;
-    TALLY_SCOPED uint64_t *own = r.changes;
 
+    if (r.changes) r.changes = tally_arena_adopt(memory, r.changes);
     TALLY_TRY(tally_agree(c, status));
     TALLY_TRY(comm_broadcast(c, 0, &r.count, sizeof r.count));
-    uint64_t *changes = tally_arena_allocate(&b->memory, r.count, bytes);
-
-    TALLY_TRY(tally_agree(
-        c, tally_arena_check(&b->memory, "%zu changes of shares", r.count)));
-    if (own) memcpy(changes, own, r.count * bytes);
-    b->shares.changes = changes;
-    b->shares.change_count = r.count;
-    return comm_broadcast(c, 0, changes, r.count * bytes);
+    if (c->rank != 0) r.changes = tally_arena_allocate(memory, r.count, bytes);
+    TALLY_TRY(
+        tally_agree(c, tally_arena_check(memory, "%zu changes of shares", r.count)));
+    s->changes = r.changes;
+    s->change_count = r.count;
+    return comm_broadcast(c, 0, r.changes, r.count * bytes);
 }

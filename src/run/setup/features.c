@@ -142,24 +142,25 @@ static tally_status allocate(tally_run *run, size_t width)
     const tally_source *s = &run->source;
     const size_t before_test = s->train_count + s->validate_count,
                  all = before_test + s->test_count;
-    run_features *f = run_internals_of(run)->features = malloc(sizeof *f);
+    tally_arena *memory = &run_internals_of(run)->memory;
+    run_features *f = tally_arena_allocate(memory, 1, sizeof *f);
+    tally_real *x = tally_arena_allocate(memory, all * width, sizeof *x);
+    int32_t *label = tally_arena_allocate(memory, all, sizeof *label);
+    const tally_source source = {.ops = &cached,
+                                 .features = width,
+                                 .classes = s->classes,
+                                 .train_count = s->train_count,
+                                 .test_count = s->test_count,
+                                 .validate_count = s->validate_count,
+                                 .inner = f};
 
-    if (f)
-        *f = (run_features){
-            {.ops = &cached,
-             .features = width,
-             .classes = s->classes,
-             .train_count = s->train_count,
-             .test_count = s->test_count,
-             .validate_count = s->validate_count,
-             .inner = f},
-            {0, s->train_count,        before_test,          all               },
-            tally_allocate(all * width, sizeof *f->x),
-            tally_allocate(all, sizeof *f->label)
-        };
-    return f && f->x && f->label
-               ? TALLY_OK
-               : TALLY_FAIL(MEMORY, "no memory for the features of %zu samples", all);
+    TALLY_TRY(tally_arena_check(memory, "the features of %zu samples", all));
+    *f = (run_features){
+        source, {0, s->train_count, before_test, all},
+         x, label
+    };
+    run_internals_of(run)->features = f;
+    return TALLY_OK;
 }
 
 static bool fits(const tally_source *s, size_t width)
@@ -195,14 +196,4 @@ tally_status run_cache_features(tally_run *run)
                        tally_net_use_features(&run->net,
                                               tally_net_of(&run->net)->pretrained->head,
                                               &f->source, run_micro_batch(run)));
-}
-
-void run_close_features(tally_run *run)
-{
-    run_features *f = run->internals ? run_internals_of(run)->features : NULL;
-
-    if (!f) return;
-    free(f->x);
-    free(f->label);
-    free(f);
 }

@@ -264,7 +264,6 @@ void run_close_objective(tally_run *run)
     tally_objective_close(&run->estimated);
     tally_estimator_close(&run->estimator);
     tally_objective_close(&run->net);
-    run_close_features(run);
     if (run->internals) {
         run_task_close(&run_internals_of(run)->task);
         run_close_order(run);

@@ -20,7 +20,6 @@ tally_status run_cache_features(tally_run *run);
 
 /* Whether that is still to come.  Local. */
 bool run_will_cache_features(const tally_run *run);
-void run_close_features(tally_run *run);
 
 /* Whether the output layer of a published classifier starts from random weights.  The data must be
  * open.  Local. */
