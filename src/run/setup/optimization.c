@@ -8,13 +8,14 @@
 #include "optim/optimizer/rule.h"
 #include "optim/prox/prox.h"
 #include "optim/schedule/schedule.h"
+#include "parallel/buckets/plan.h"
+#include "plan/exchange/buckets.h"
 #include "plan/request/settings.h"
 #include "run/balance/global_batch.h"
 #include "run/config/config.h"
 #include "run/footprint.h"
 #include "run/internals.h"
 #include "run/rows/sharded_table.h"
-#include "run/setup/buckets.h"
 #include "run/setup/setup.h"
 #include "run/setup/sparse.h"
 #include "train/admm/driver.h"
@@ -130,6 +131,15 @@ static tally_status open_schedule(tally_run *run)
     return tally_schedule_open(&run->growth, o->batch_schedule, 1, 0, run->steps);
 }
 
+/* A program's objective may report half a matrix as complete. */
+static tally_status open_buckets(tally_run *run)
+{
+    size_t bytes = 0;
+
+    TALLY_TRY(plan_bucket_bytes(run->options, !run->objective, &bytes));
+    return tally_plan(run_exchanged_layout(run), bytes, &run->plan, &run->plan_count);
+}
+
 /* What needs no weights.  rule <- the optimizer's spec. */
 static tally_status open_length(tally_run *run, char rule[TALLY_SPEC_MOST])
 {
@@ -160,7 +170,7 @@ tally_status run_open_optimization(tally_run *run)
     TALLY_TRY(open_learner(run, rule));
     TALLY_TRY(open_schedule(run));
     TALLY_TRY(run_choose_row_updates(run));
-    TALLY_TRY(run_open_buckets(run));
+    TALLY_TRY(open_buckets(run));
     TALLY_TRY(tally_state_open(&run->state, slots, &run->f->layout));
     TALLY_TRY(run_read_initial_weights(run));
     if (!run->options->zero) TALLY_TRY(tally_rule_start(&run->rule, run->w));
