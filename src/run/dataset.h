@@ -10,4 +10,8 @@
  * whatever became of the ranks so far. */
 tally_status tally_rows_open(tally_run *run, tally_status earlier, const char *schema);
 
+/* full_batch.c: warns if the trainer would hold large data in memory; call it once the trainer is open.
+ * Local. */
+void run_warn_of_full_batch(const tally_run *run);
+
 #endif

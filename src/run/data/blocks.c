@@ -1,7 +1,5 @@
 /* blocks.c — gets the blocks that a rank reads in block order, so that no step waits for them. */
 
-#include "run/data/blocks.h"
-
 #include "tally/collective.h"
 
 #include "base/declaration.h"
@@ -9,6 +7,7 @@
 #include "base/scalar.h"
 #include "data/order/order.h"
 #include "run/data/loading.h"
+#include "run/data/order.h"
 #include "run/internals.h"
 #include "train/common/balance/batch_shares.h"
 #include "train/common/observer.h"

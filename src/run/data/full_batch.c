@@ -3,12 +3,11 @@
  * File sizes only suggest the size in memory.  The memory plan refuses the run once the samples
  * have been counted. */
 
-#include "run/data/full_batch.h"
-
 #include "base/option.h"
 #include "base/system/memory.h"
 #include "plan/request/names.h"
 #include "plan/request/settings.h"
+#include "run/dataset.h"
 #include "train/common/observer.h"
 
 #include <fts.h>

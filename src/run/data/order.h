@@ -39,4 +39,10 @@ void run_confine_order(tally_run *trial, const tally_run *real);
 /* Says how many samples --shards local leaves out and repeats, if all workers take every step. */
 void run_report_unequal_hosts(const tally_run *run);
 
+/* ---- blocks.c ---- */
+
+/* Gets the blocks that this rank reads in block order, after the batch shares are opened and before
+ * anything reads samples.  Collective. */
+tally_status run_prepare_blocks(tally_run *run);
+
 #endif

@@ -83,4 +83,7 @@ tally_status run_open_records(tally_run *run);
 tally_status run_check_records(tally_run *run); /* instead: it writes nothing */
 void run_close_records(tally_run *run);
 
+/* weighting.c: sets the learner's weighting and balances_tokens, once the shards are open.  Collective. */
+tally_status run_choose_weighting(tally_run *run);
+
 #endif

@@ -1,12 +1,11 @@
 /* weighting.c — decides how much each sample counts in a gradient; train/common/batch.c applies that. */
 
-#include "run/setup/weighting.h"
-
 #include "comm/collective/records/fold.h"
 #include "data/sequences.h"
 #include "data/shards.h"
 #include "plan/request/settings.h"
 #include "run/internals.h"
+#include "run/setup/setup.h"
 #include "run/training/subset.h"
 #include "train/common/balance/token_balance.h"
 
