@@ -33,7 +33,7 @@ static char *replace_labels(const char *old_text, const char *new_text)
 {
     static const char *const keys[] = {"label", "classes"};
     json_auto_t *old = json_loads(old_text, 0, NULL);
-    json_auto_t *fresh = new_text ? json_loads(new_text, 0, NULL) : NULL;
+    json_auto_t *fresh = json_loads(new_text, 0, NULL);
     json_t *column =
         json_array_get(json_object_get(old, "columns"),
                        (size_t)json_integer_value(json_object_get(old, "at")));

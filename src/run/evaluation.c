@@ -153,8 +153,7 @@ tally_status tally_evaluation_open(tally_evaluation *v, tally_run *run,
         return TALLY_OK;
     const size_t cells = n > TALLY_CONFUSION_MOST ? 0 : n * n;
     TALLY_SCOPED double *sums = tally_allocate(SUMS + cells + 2 * n, sizeof *sums);
-    json_auto_t *schema =
-        run->source.schema ? json_loads(run->source.schema, 0, NULL) : NULL;
+    json_auto_t *schema = json_loads(run->source.schema, 0, NULL);
     counts t = {sums, SUMS + cells + 2 * n, cells};
 
     v->classes = cells ? n : 0;
@@ -223,7 +222,7 @@ tally_status tally_regression_prepare(tally_run *run)
     if (!tally_is_net(&run->net) || s->classes != 1 || s->labels > 1 ||
         !tally_provides(&tally_net_loss(&run->net)->ops->about, NULL, "squared_error"))
         return TALLY_OK;
-    json_auto_t *schema = s->schema ? json_loads(s->schema, 0, NULL) : NULL;
+    json_auto_t *schema = json_loads(s->schema, 0, NULL);
 
     internals->target_unit = target_unit(schema);
     if (tally_sampler_order(&run->sampler)) return TALLY_OK;

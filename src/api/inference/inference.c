@@ -94,7 +94,7 @@ static tally_status read_published(tally_inference *m)
     if (*adapter) TALLY_TRY(tally_chat_adopt(&m->tokens, adapter));
     TALLY_SCOPED char *schema = tally_tokens_print(&m->tokens);
 
-    m->schema = schema ? json_loads(schema, 0, NULL) : NULL;
+    m->schema = json_loads(schema, 0, NULL);
     return m->schema ? describe_rows(m) : TALLY_FAIL(MEMORY, "no memory for a schema");
 }
 
@@ -186,10 +186,9 @@ static tally_status read_options(tally_inference *m, const tally_inference_origi
 
 static tally_status move_base_model(tally_inference *m, const char *dir)
 {
-    const json_t *options = json_object_get(m->description, "options");
-    const char *model = json_string_value(json_object_get(options, "model"));
+    const char *model = tally_description_option(m->description, "model");
 
-    if (!m->is_published && model &&
+    if (!m->is_published &&
         tally_spec_provides(&tally_model_family, model, "pretrained"))
         return tally_run_set(&m->run, "model.dir", dir);
     return TALLY_FAIL(

@@ -96,9 +96,7 @@ static tally_status read_copy(record *r, const char *resumed)
     TALLY_TRY(tally_description_find(&description, resumed));
     const json_t *changes = json_object_get(description, manifest_key);
 
-    if (strcmp(
-            tally_json_text_at(json_object_get(description, "options"), "batch_shares"),
-            r->folder) != 0)
+    if (strcmp(tally_description_option(description, "batch_shares"), r->folder) != 0)
         return TALLY_OK;
     for (; r->count < json_array_size(changes); r->count++) {
         const json_t *change = json_array_get(changes, r->count);

@@ -13,6 +13,8 @@
 #include "tally/comm.h"
 #include "tally/status.h"
 
+#include "data/json.h"
+
 #include <jansson.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -55,6 +57,13 @@ bool tally_description_is_embedded(const char *path);
 /* Returns the id of the run, which its processes and checkpoints share; 0 if
  * unknown. */
 uint64_t tally_description_run(const json_t *description);
+
+/* The stored value of an option; "" if it has none. */
+static inline const char *tally_description_option(const json_t *description,
+                                                   const char *name)
+{
+    return tally_json_text_at(json_object_get(description, "options"), name);
+}
 
 /* An array with the id of the checkpoint that each resume has loaded, or null. */
 #define TALLY_RESUMES_KEY "resumes"

@@ -65,24 +65,23 @@ static tally_status extract(tally_saved_schema *m, const tally_run *run,
                             const json_t *description)
 {
     json_t *schema = json_object_get(description, "schema");
-    const json_t *split_seed = json_object_get(description, "held_out");
-    const json_t *options = json_object_get(description, "options");
 
     m->found = true;
     m->epochs = tally_description_count(description, "epochs");
     m->steps = tally_description_count(description, "steps");
-    m->holds_out = split_seed != NULL;
-    m->has_same_data =
-        is_same_source(tally_json_text_at(options, "data"), run->options->data);
+    m->holds_out = json_object_get(description, "held_out") != NULL;
+    m->has_same_data = is_same_source(tally_description_option(description, "data"),
+                                      run->options->data);
 
     m->order = strtoull(tally_json_text_at(description, "blocks"), NULL, 16);
     m->is_unchecked = json_object_get(description, UNCHECKED_DATA_KEY) != NULL;
     m->skips_validation = (run->resume || run->like || m->has_same_data) &&
                           json_is_false(json_object_get(description, "validates"));
-    snprintf(m->shards, sizeof m->shards, "%s", tally_json_text_at(options, "shards"));
-    if (!split_seed) split_seed = json_object_get(options, "seed");
-    if (json_is_string(split_seed))
-        m->apart = strtoull(json_string_value(split_seed), NULL, 10);
+    snprintf(m->shards, sizeof m->shards, "%s",
+             tally_description_option(description, "shards"));
+    m->apart = strtoull(m->holds_out ? tally_json_text_at(description, "held_out")
+                                     : tally_description_option(description, "seed"),
+                        NULL, 10);
     if (!run->resume && !run->like) {
         if (!schema) return TALLY_OK;
         prepare_for_new_run(schema, run);
@@ -111,15 +110,14 @@ tally_status tally_saved_schema_find(tally_saved_schema *m, const tally_run *run
 tally_status tally_saved_schema_write(const job_outline *job, json_t *description)
 {
     const tally_source *s = job->source;
-    char split_seed[24];
     int bad = 0;
 
     if (!s) return TALLY_OK;
     const tally_order *order = tally_sampler_order(job->sampler);
 
-    snprintf(split_seed, sizeof split_seed, "%" PRIu64, job->sampler->apart);
     if (job->sampler->held_out)
-        bad |= json_object_set_new(description, "held_out", json_string(split_seed));
+        bad |= json_object_set_new(description, "held_out",
+                                   json_sprintf("%" PRIu64, job->sampler->apart));
     if (order)
         bad |= json_object_set_new(description, "blocks",
                                    json_sprintf("%016" PRIx64, order->hash));

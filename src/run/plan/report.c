@@ -62,7 +62,7 @@ static void warn_of_small_model(const tally_run *run)
 static void warn_of_kept_seed(const tally_run *run)
 {
     const settings *s = run->config;
-    json_auto_t *flags = s->flags ? json_loads(s->flags, 0, NULL) : NULL;
+    json_auto_t *flags = json_loads(s->flags, 0, NULL);
     uint64_t seed;
 
     if (tally_text_count(tally_json_text_at(flags, "seed"), &seed) &&

@@ -62,8 +62,7 @@ static tally_status compare(void *context, const tally_manifest *m)
     r->changes = changes_find(r->run->config, description, has_other_data);
     for (size_t i = 0; i < r->what->part_count; i++)
         r->parts[i].is_reset = resets(r, r->parts[i].name);
-    const char *holdout =
-        tally_json_text_at(json_object_get(description, "options"), "validate");
+    const char *holdout = tally_description_option(description, "validate");
     const bool has_other_split = changes_holdout(r->run, holdout);
 
     if (has_other_split)
@@ -95,8 +94,7 @@ tally_status reset_load(state_reset *r, uint64_t *skipped, char *why, size_t mos
 
 static bool changes_length(const tally_run *run, const json_t *description)
 {
-    const char *model =
-        tally_json_text_at(json_object_get(description, "options"), "model");
+    const char *model = tally_description_option(description, "model");
     size_t before, after;
 
     if (!tally_model_length(model, &before) &&

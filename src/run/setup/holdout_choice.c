@@ -22,11 +22,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-static const char *stored_option(const json_t *description, const char *name)
-{
-    return tally_json_text_at(json_object_get(description, "options"), name);
-}
-
 /* The hash also covers the test set, so other data options leave the decision to the training files. */
 static bool has_same_samples(const tally_run *run, const tally_saved_schema *earlier,
                              const json_t *description, tally_status *status)
@@ -36,8 +31,8 @@ static bool has_same_samples(const tally_run *run, const tally_saved_schema *ear
 
     if (hash && hash == run->source.hash) return true;
     if (earlier->has_same_data) return !hash;
-    return stored_source_has_same_training(stored_option(description, "data"),
-                                           run->options->data, status);
+    return stored_source_has_same_training(
+        tally_description_option(description, "data"), run->options->data, status);
 }
 
 /* A text or a graph holds out samples by itself. */
@@ -66,14 +61,15 @@ static tally_status inherit(tally_run *run, tally_saved_schema *earlier,
 {
     const bool validates =
         earlier->holds_out && !json_is_false(json_object_get(description, "validates"));
-    const char *stored = validates ? stored_option(description, "validate") : "0";
+    const char *stored =
+        validates ? tally_description_option(description, "validate") : "0";
     double before, size;
 
     TALLY_TRY(tally_holdout_parse(stored, &before));
     TALLY_TRY(tally_holdout_parse(run->options->holdout, &size));
     if (!request_overrides(run->config, "validate")) size = (double)NAN;
     if (run->source.validate_count && !(size > 0))
-        return check_split_keys(run, stored_option(description, "data"));
+        return check_split_keys(run, tally_description_option(description, "data"));
     earlier->shares_holdout = before > 0 && (size > 0 || isnan(size));
     if (isnan(size)) return tally_settings_record(run->config, "validate", stored);
     /* Fewer samples from the end of the same permutation are among the earlier ones. */

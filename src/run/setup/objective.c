@@ -94,7 +94,7 @@ static void report_class_weights(const tally_run *run, const tally_class_weights
 {
     if (!run->observer.said || run->comm->rank != 0) return;
     const tally_source *s = &run->source;
-    json_auto_t *schema = s->schema ? json_loads(s->schema, 0, NULL) : NULL;
+    json_auto_t *schema = json_loads(s->schema, 0, NULL);
     json_auto_t *names = tally_class_names(schema, s->classes);
     char text[256];
     size_t used = 0, c = 0;

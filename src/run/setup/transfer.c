@@ -26,11 +26,6 @@
 #include <string.h>
 #include <strings.h>
 
-static json_t *schema_of(const tally_source *s)
-{
-    return s->schema ? json_loads(s->schema, 0, NULL) : NULL;
-}
-
 static const char *name_at(const json_t *names, size_t i)
 {
     const char *name = json_string_value(json_array_get(names, i));
@@ -53,7 +48,7 @@ static size_t count_classes(const json_t *schema)
 /* Indices, and transformers' LABEL_0, stand for any class. */
 static bool has_classes_of(const json_t *published, const tally_source *s)
 {
-    json_auto_t *schema = schema_of(s);
+    json_auto_t *schema = json_loads(s->schema, 0, NULL);
     json_auto_t *own = tally_class_names(published, s->classes);
     json_auto_t *names = tally_class_names(schema, s->classes);
     char index[24];
@@ -134,7 +129,7 @@ static tally_status choose_head(tally_run *run, const tally_pretrained_config *c
 /* The model normalizes pixels in [0, 1] itself. */
 static tally_status check_pixels(const tally_run *run, const tally_backbone *b)
 {
-    json_auto_t *schema = schema_of(&run->source);
+    json_auto_t *schema = json_loads(run->source.schema, 0, NULL);
     const double white = json_number_value(json_object_get(schema, "white"));
 
     if (!json_object_get(schema, "picture")) return TALLY_OK;
@@ -284,7 +279,7 @@ tally_status run_transfer_weights(const tally_run *run, const tally_layout *layo
 {
     const tally_config *o = run->options;
     json_auto_t *description = NULL;
-    json_auto_t *schema = schema_of(&run->source);
+    json_auto_t *schema = json_loads(run->source.schema, 0, NULL);
     tally_source source = run->source;
     __attribute__((cleanup(close_transfer))) transfer t = {0};
     char why[512];
@@ -292,8 +287,7 @@ tally_status run_transfer_weights(const tally_run *run, const tally_layout *layo
     *is_read = false;
     TALLY_TRY(tally_description_find(&description, o->start));
     const json_t *old_schema = json_object_get(description, "schema");
-    const char *old_model =
-        tally_json_text_at(json_object_get(description, "options"), "model");
+    const char *old_model = tally_description_option(description, "model");
 
     source.classes = count_classes(old_schema);
     if (!source.classes || !tally_is_net(&run->net) ||

@@ -163,8 +163,7 @@ static tally_status warn_of_unread_adapter(const tally_run *run, const char *pef
     json_auto_t *description = NULL;
 
     TALLY_TRY(tally_description_find(&description, run->options->start));
-    const char *adapter =
-        tally_json_text_at(json_object_get(description, "options"), "adapter");
+    const char *adapter = tally_description_option(description, "adapter");
     const tally_substring folder = tally_spec_value(NULL, adapter, "init");
 
     if (!folder.at || !tally_substring_is(folder, peft))

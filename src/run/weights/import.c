@@ -90,7 +90,7 @@ static tally_status find_order(importer *in)
     const char *format = tally_safetensors_metadata(in->header, "format"),
                *description =
                    tally_safetensors_metadata(in->header, TALLY_DESCRIPTION_KEY);
-    json_auto_t *json = description ? json_loads(description, 0, NULL) : NULL;
+    json_auto_t *json = json_loads(description, 0, NULL);
 
     if (format && strcmp(format, "tally") == 0) return TALLY_OK;
     TALLY_TRY(tally_migrate_description(json));

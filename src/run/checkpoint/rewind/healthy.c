@@ -158,8 +158,7 @@ static void add_options(tally_strbuf *command, const tally_run *run,
                         const json_t *stored)
 {
     const tally_config *o = run->options;
-    const double rate =
-        strtod(tally_json_text_at(json_object_get(stored, "options"), "rate"), NULL);
+    const double rate = strtod(tally_description_option(stored, "rate"), NULL);
     char text[64];
 
     if (!tally_trainer_has(run->trainer, TALLY_STEPS_BY_RULE) &&

@@ -36,14 +36,13 @@ static double stored_rate(const tally_run *run)
     json_auto_t *stored = NULL;
 
     if (tally_description_find(&stored, run->resume)) return 0;
-    const json_t *options = json_object_get(stored, "options");
-
-    if (strcmp(tally_json_text_at(options, "schedule"), run->options->schedule) != 0)
+    if (strcmp(tally_description_option(stored, "schedule"), run->options->schedule) !=
+        0)
         return 0;
     /* The rate of another optimizer cannot be compared. */
     return run->learner->optimizer_start == run->step
                ? run->options->rate
-               : strtod(tally_json_text_at(options, "rate"), NULL);
+               : strtod(tally_description_option(stored, "rate"), NULL);
 }
 
 tally_status extension_warn(const tally_run *run)
