@@ -13,21 +13,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-typedef struct tally_array_name {
-    char name[2 * TALLY_NAME_MOST];
-    size_t length; /* the shape */
-    const tally_part *part;
-    const tally_slot *slot;
-    tally_array_origin origin;
-} tally_array_name;
-
 static void add_tensors(tally_arrays *a, const tally_layout *layout, tally_real *w)
 {
     for (size_t i = 0; i < layout->count; i++) {
         const tally_tensor *t = &layout->tensors[i];
         void *to = w ? w + t->span.first : NULL;
 
-        a->own[a->count].origin.first = t->span.first;
+        a->own[a->count].first = t->span.first;
         a->to[a->count] = to;
         a->at[a->count++] =
             (tally_array){t->name, TALLY_REAL_DTYPE,         t->dimensions, t->shape,
@@ -56,7 +48,7 @@ static const char *dtype_of(tally_extent extent, size_t *size)
 static tally_status add_slot(tally_arrays *a, const tally_part *part, size_t k)
 {
     const tally_slot *slot = &part->state->slots[k];
-    tally_array_name *own = &a->own[a->count];
+    tally_array_info *own = &a->own[a->count];
     size_t size, used = 0;
     const char *dtype = dtype_of(slot->extent, &size);
 
@@ -66,7 +58,7 @@ static tally_status add_slot(tally_arrays *a, const tally_part *part, size_t k)
                           part->name, slot->name, sizeof own->name - 1);
     own->part = part;
     own->slot = slot;
-    own->origin.vector = 1 + part->first_vector + k;
+    own->vector = 1 + part->first_vector + k;
     own->length = part->state->bytes[k] / size;
     a->to[a->count] = part->state->at[k];
     a->at[a->count] = (tally_array){
@@ -163,21 +155,6 @@ void tally_arrays_close(tally_arrays *a)
     free(a->to);
     free(a->own);
     *a = (tally_arrays){0};
-}
-
-const tally_part *tally_arrays_part(const tally_arrays *a, size_t i)
-{
-    return a->own[i].part;
-}
-
-const tally_slot *tally_arrays_slot(const tally_arrays *a, size_t i)
-{
-    return a->own[i].slot;
-}
-
-tally_array_origin tally_arrays_origin(const tally_arrays *a, size_t i)
-{
-    return a->own[i].origin;
 }
 
 /* "[10, 512]" */

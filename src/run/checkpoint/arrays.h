@@ -6,12 +6,21 @@
 #include "model/weights/safetensors.h"
 #include "run/checkpoint/folder.h"
 
+/* What an array is in a run. */
+typedef struct tally_array_info {
+    char name[2 * TALLY_NAME_MOST];
+    size_t length;          /* the shape */
+    const tally_part *part; /* NULL unless it is state, as is its slot */
+    const tally_slot *slot;
+    size_t vector, first; /* where a remote array begins */
+} tally_array_info;
+
 /* Arrays that lie in the memory of a run. */
 typedef struct tally_arrays {
     size_t count;
-    tally_array *at; /* owned; names and shapes are borrowed or in `own` */
-    void **to;       /* owned: where to fill each; NULL: another rank does */
-    struct tally_array_name *own; /* owned */
+    tally_array *at;       /* owned; names and shapes are borrowed or in `own` */
+    void **to;             /* owned: where to fill each; NULL: another rank does */
+    tally_array_info *own; /* owned */
     bool
         model_only; /* no run resumes from them: a trainer's tensors are optional on both sides */
     tally_remote remote;
@@ -41,17 +50,6 @@ void tally_arrays_close(tally_arrays *a);
 
 /* A local variable that is closed on every return; it starts as {0}. */
 #define TALLY_SCOPED_ARRAYS __attribute__((cleanup(tally_arrays_close))) tally_arrays
-
-/* The part and the slot of array i, which must be state. */
-const tally_part *tally_arrays_part(const tally_arrays *a, size_t i);
-const tally_slot *tally_arrays_slot(const tally_arrays *a, size_t i);
-
-/* Where a remote array begins. */
-typedef struct tally_array_origin {
-    size_t vector, first;
-} tally_array_origin;
-
-tally_array_origin tally_arrays_origin(const tally_arrays *a, size_t i);
 
 /* The file of a checkpoint that holds a slot. */
 typedef enum tally_slot_file {

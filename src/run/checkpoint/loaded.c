@@ -132,7 +132,7 @@ static tally_status fill(const tally_arrays *a, const loaded_file *file,
 static tally_status share(const tally_arrays *a, tally_comm *group)
 {
     for (size_t i = 0; group && i < a->count; i++) {
-        const tally_part *part = tally_arrays_part(a, i);
+        const tally_part *part = a->own[i].part;
 
         if (a->to[i] && !(part && part->shard))
             TALLY_TRY(comm_broadcast(group, 0, a->to[i], a->at[i].bytes));

@@ -15,8 +15,8 @@
 /* A shared slot is in a rank's file if it cannot be cut into pipeline stages. */
 static tally_fallback fallback_of(const tally_arrays *own, size_t i)
 {
-    const tally_fallback declared = tally_arrays_part(own, i)->fallback;
-    const tally_sharing sharing = tally_arrays_slot(own, i)->sharing;
+    const tally_fallback declared = own->own[i].part->fallback;
+    const tally_sharing sharing = own->own[i].slot->sharing;
 
     if (declared == TALLY_FALLBACK_RECOMPUTE || sharing == TALLY_PRIVATE)
         return declared;
@@ -255,11 +255,10 @@ typedef struct rank_report {
 /* A part's title describes its private state. */
 static const char *title_of(const tally_arrays *own, size_t i)
 {
-    const tally_part *part = tally_arrays_part(own, i);
+    const tally_part *part = own->own[i].part;
 
-    return part->title && tally_arrays_slot(own, i)->sharing != TALLY_SHARED
-               ? part->title
-               : part->name;
+    return part->title && own->own[i].slot->sharing != TALLY_SHARED ? part->title
+                                                                    : part->name;
 }
 
 static void list_arrays(char *text, size_t size, const rank_files *r,
@@ -279,7 +278,7 @@ static void list_arrays(char *text, size_t size, const rank_files *r,
         if (title != last) tally_text_append(text, size, &used, "%s", title);
         if (names_slots)
             tally_text_append(text, size, &used, "%s%s", title == last ? ", " : " (",
-                              tally_arrays_slot(own, i)->name);
+                              own->own[i].slot->name);
         last = title;
     }
     if (last && names_slots) tally_text_append(text, size, &used, ")");

@@ -27,7 +27,7 @@ typedef struct position {
 
 static bool is_sharded(const tally_arrays *own, size_t i)
 {
-    return tally_arrays_slot(own, i)->sharing == TALLY_SHARDED;
+    return own->own[i].slot->sharing == TALLY_SHARDED;
 }
 
 static tally_status locate(tally_comm *c, const tally_nodes *order,
