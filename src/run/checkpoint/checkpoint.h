@@ -63,9 +63,6 @@ struct tally_folder {
 
 bool tally_folder_is_keeper(const tally_folder *folder);
 
-/* Of a keeper: fails unless the lock that it holds is the one that stands there. */
-tally_status tally_folder_check_lock(const tally_folder *f);
-
 /* tally_space_reclaim for an agreed status.  Collective. */
 bool tally_folder_reclaim(tally_comm *c, const char *path, tally_status status,
                           int *level);

@@ -48,11 +48,8 @@ static bool resolve(const char *path, char real[TALLY_PATH_MOST], int links)
 static bool is_same_path(const char *a, const char *b)
 {
     char x[TALLY_PATH_MOST], y[TALLY_PATH_MOST];
-    struct stat s, t;
 
-    if (strcmp(a, b) == 0) return true;
-    if (stat(a, &s) == 0 && stat(b, &t) == 0)
-        return s.st_dev == t.st_dev && s.st_ino == t.st_ino;
+    if (strcmp(a, b) == 0 || tally_is_same_file(a, b)) return true;
     return resolve(a, x, 0) && resolve(b, y, 0) && strcmp(x, y) == 0;
 }
 

@@ -122,14 +122,13 @@ static tally_status load_file(split_folder s, size_t i, tally_comm *c,
 {
     const tally_listed *listed = &s.manifest->files[i];
     TALLY_SCOPED char *bytes = NULL;
-    tally_safetensors file = {0};
+    TALLY_SCOPED_SAFETENSORS file = {0};
 
     TALLY_TRY(read_everywhere(s, i, c, &bytes));
     const tally_status status = tally_safetensors_parse(&file, listed->name, bytes,
                                                         (size_t)listed->stamp.bytes);
 
     if (!status) copy_overlaps(&file, own, positions);
-    tally_safetensors_close(&file);
     return tally_agree(c, status);
 }
 
