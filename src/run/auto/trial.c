@@ -172,12 +172,15 @@ static tally_status train_replica(tally_comm *c, void *context)
     trial *t = context;
     tally_status status = tally_agree(c, configure(t));
 
-    if (!status) status = t->ops->open(&t->run, c, &t->real->source);
+    t->run.comm = c;
+    t->run.source = t->real->source;
+    if (!status) status = t->ops->open(&t->run);
     if (!status) {
         run_confine_order(&t->run, t->real);
         status = measure(t);
         workload_count_evaluations(t->result, &t->run, t->real->options);
     }
+    t->run.source = (tally_source){0};
     t->ops->close(&t->run);
     /* Stages that have not agreed on a failure cannot go on together. */
     if (status && status != TALLY_STOPPED && c->size > 1 && !tally_error_agreed())

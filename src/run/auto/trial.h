@@ -7,9 +7,10 @@
 
 #include "run/auto/workload.h"
 
-/* How run.c opens and closes a run that borrows its data, has no monitors and writes nothing. */
+/* How run.c opens and closes a run that borrows its data, has no monitors and writes nothing.
+ * The caller gives it a communicator and a source, and takes the source back before the close. */
 typedef struct trial_ops {
-    tally_status (*open)(tally_run *trial, tally_comm *c, const tally_source *source);
+    tally_status (*open)(tally_run *trial);
     void (*close)(tally_run *trial);
 } trial_ops;
 
