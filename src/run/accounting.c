@@ -77,11 +77,6 @@ static tally_status log_seconds(const job_counters *c, const tally_spent *spent,
     return TALLY_OK;
 }
 
-uint64_t job_counters_sent(const job_counters *c)
-{
-    return c->sent;
-}
-
 /* A server has no phases of its own. */
 static tally_spent mean_of_workers(const tally_tale *t)
 {
@@ -99,8 +94,7 @@ static tally_spent mean_of_workers(const tally_tale *t)
 tally_status job_counters_log(const job_counters *c)
 {
     TALLY_TRY(log_value(c, "train/seconds", NO_INDEX, c->spent->steps));
-    TALLY_TRY(
-        log_value(c, "exchange/bytes_sent", NO_INDEX, (double)job_counters_sent(c)));
+    TALLY_TRY(log_value(c, "exchange/bytes_sent", NO_INDEX, (double)c->sent));
     const tally_spent spent = c->workers ? mean_of_workers(c->workers) : *c->spent;
 
     return log_seconds(c, &spent, NO_INDEX);

@@ -31,7 +31,4 @@ tally_status job_counters_log_ranks(const job_counters *c, uint64_t steps,
 /* Logs a parameter server's staleness histogram and workers; stats may be NULL.  Local. */
 tally_status job_counters_log_server(const job_counters *c, const tally_tale *stats);
 
-/* Bytes of gradients, weights, activations and statistics that this rank has sent so far. */
-uint64_t job_counters_sent(const job_counters *c);
-
 #endif

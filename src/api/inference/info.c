@@ -122,21 +122,20 @@ static tally_inference_array describe_output(const tally_source *s)
 /* ---- names ---- */
 
 /* Writes the classes, then the categories of each column, with a NUL after each name. */
-static bool print_names(const tally_inference *m, FILE *to)
+static bool print_names(const tally_inference *m, tally_strbuf *to)
 {
     const bool is_text = m->kind == TALLY_INPUT_TEXT;
-    json_t *classes = tally_class_names(m->schema, is_text ? 0 : m->info.class_count);
-    bool complete = true;
+    json_auto_t *classes =
+        tally_class_names(m->schema, is_text ? 0 : m->info.class_count);
 
     for (size_t i = 0; i < m->info.class_count; i++) {
-        const json_t *name = json_array_get(classes, i);
-        tally_passage text = {json_string_value(name), json_string_length(name)};
+        const tally_passage text =
+            is_text ? tally_token_text(&m->tokens, (uint32_t)i)
+                    : tally_passage_of(json_string_value(json_array_get(classes, i)));
 
-        if (is_text) text = tally_token_text(&m->tokens, (uint32_t)i);
-        complete = complete && (text.at || is_text);
-        fprintf(to, "%.*s%c", (int)text.n, text.at ? text.at : "", '\0');
+        if (text.n) tally_strbuf_add(to, text.at, strnlen(text.at, text.n));
+        tally_strbuf_add(to, "", 1);
     }
-    json_decref(classes);
     for (size_t k = 0; k < m->info.column_count; k++)
         for (size_t i = 0; i < m->columns[k].category_count; i++) {
             char name[TALLY_WORD_MOST];
@@ -144,23 +143,23 @@ static bool print_names(const tally_inference *m, FILE *to)
             *name = '\0';
             if (i < m->encoding[k].categories->count)
                 tally_labels_name(m->encoding[k].categories, i, name);
-            fprintf(to, "%s%c", name, '\0');
+            tally_strbuf_add(to, name, strlen(name) + 1);
         }
-    return complete && !ferror(to);
+    return !to->failed && (is_text || json_array_size(classes) == m->info.class_count);
 }
 
 static tally_status collect_names(tally_inference *m)
 {
-    size_t count = m->info.class_count, bytes;
+    size_t count = m->info.class_count;
+    tally_strbuf text = {0};
+    const bool complete = print_names(m, &text);
 
     for (size_t k = 0; k < m->info.column_count; k++)
         count += m->columns[k].category_count;
     m->names = calloc(count + 1, sizeof *m->names);
-    FILE *text = m->names ? open_memstream(&m->name_text, &bytes) : NULL;
-    bool complete = text && print_names(m, text);
-
-    if (text && fclose(text) != 0) complete = false;
-    if (!complete) return TALLY_FAIL(MEMORY, "no memory for %zu names", count);
+    m->name_text = text.at;
+    if (!complete || !m->names)
+        return TALLY_FAIL(MEMORY, "no memory for %zu names", count);
     for (size_t i = 0; i < count; i++)
         m->names[i] = i ? strchr(m->names[i - 1], '\0') + 1 : m->name_text;
     m->info.classes = m->names;

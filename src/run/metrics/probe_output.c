@@ -73,12 +73,14 @@ tally_status tally_probe_output_write(tally_run *run, const char *probe,
     return TALLY_OK;
 }
 
-static tally_status add(const char *folder, const char *probe, uint64_t step,
-                        const tally_finding *result)
+tally_status tally_probe_output_append(const char *folder, const char *probe,
+                                       uint64_t step, const tally_finding *result)
 {
     char path[TALLY_PATH_MOST], names[TALLY_FIGURES_MOST][NAME_CAPACITY];
     tally_reading readings[TALLY_FIGURES_MOST];
+    TALLY_SCOPED_LOCK *lock = NULL;
 
+    TALLY_TRY(tally_lock_take(&lock, folder, 0));
     for (size_t k = 0; k < result->count; k++) {
         metric_name(probe, result->figures[k].name, names[k]);
         readings[k] = (tally_reading){names[k], result->figures[k].value};
@@ -86,13 +88,4 @@ static tally_status add(const char *folder, const char *probe, uint64_t step,
     TALLY_TRY(tally_path(path, "%s/metrics.jsonl", folder));
     TALLY_TRY(tally_metrics_add(path, step, readings, result->count));
     return write_table(folder, probe, step, result);
-}
-
-tally_status tally_probe_output_append(const char *folder, const char *probe,
-                                       uint64_t step, const tally_finding *result)
-{
-    TALLY_SCOPED_LOCK *lock = NULL;
-
-    TALLY_TRY(tally_lock_take(&lock, folder, 0));
-    return add(folder, probe, step, result);
 }

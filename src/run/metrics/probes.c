@@ -5,6 +5,7 @@
 
 #include "run/metrics/probes.h"
 
+#include "base/allocation.h"
 #include "base/declaration.h"
 #include "base/option.h"
 #include "comm/monitor/trace.h"
@@ -43,17 +44,15 @@ static tally_objective *loss_of(tally_run *run)
 static tally_status check_hessian_products(tally_run *run, const tally_probe_ops *ops)
 {
     tally_objective *f = loss_of(run);
-    tally_real *product = tally_allocate(f->layout.length, sizeof *product);
-    char why[512];
+    TALLY_SCOPED tally_real *product =
+        tally_allocate(f->layout.length, sizeof *product);
 
     if (!product) return TALLY_FAIL(MEMORY, "no memory for probe %s", ops->about.name);
     tally_status status =
         tally_hessian_product(f, run->w, (tally_samples){0}, run->w, product);
-    free(product);
     if (status != TALLY_UNSUPPORTED) return status;
-    snprintf(why, sizeof why, "%s", tally_error_sentence());
-    return TALLY_FAIL(UNSUPPORTED, "probe %s needs second derivatives: %s",
-                      ops->about.name, why);
+    return TALLY_FAIL(UNSUPPORTED, "probe %s needs second derivatives: %.511s",
+                      ops->about.name, tally_error_sentence());
 }
 
 /* Some probes compare parts of their samples, or halves. */

@@ -11,34 +11,22 @@
 
 #include <stdio.h>
 
-static void add_rewards(const void *context, void *to, const void *record)
-{
-    pair_rewards *sum = to;
-    const pair_rewards *r = record;
-
-    (void)context;
-    sum->chosen += r->chosen;
-    sum->rejected += r->rejected;
-    sum->correct += r->correct;
-    sum->count += r->count;
-}
-
 static tally_status log_means(tally_run *run, tally_split split, pair_rewards *own)
 {
     static const char *const splits[] = {
         [TALLY_TRAIN] = "train", [TALLY_VALIDATE] = "validate", [TALLY_TEST] = "test"};
     static const char *const names[] = {"chosen", "rejected", "margins", "accuracies"};
-    pair_rewards sum = *own;
+    double sum[] = {own->chosen, own->rejected, own->correct, own->count};
     char name[64];
 
-    TALLY_TRY(tally_fold_record(run->crew, &sum, sizeof sum, add_rewards, NULL));
+    TALLY_TRY(tally_fold_doubles(run->crew, sum, 4));
     *own = (pair_rewards){0};
-    const double values[] = {sum.chosen, sum.rejected, sum.chosen - sum.rejected,
-                             sum.correct};
+    const double chosen = sum[0], rejected = sum[1], correct = sum[2], count = sum[3];
+    const double values[] = {chosen, rejected, chosen - rejected, correct};
 
-    for (size_t i = 0; sum.count > 0 && i < sizeof names / sizeof *names; i++) {
+    for (size_t i = 0; count > 0 && i < sizeof names / sizeof *names; i++) {
         snprintf(name, sizeof name, "%s/rewards/%s", splits[split], names[i]);
-        TALLY_TRY(run_log(run, name, values[i] / sum.count));
+        TALLY_TRY(run_log(run, name, values[i] / count));
     }
     return TALLY_OK;
 }

@@ -280,14 +280,13 @@ static char *print_facts(const job_outline *job, const head *all)
 
     for (int r = 0; r < job->comm->size; r++)
         json_array_append_new(clocks, clock_of(&all[r], r));
-    json_t *facts =
+    json_auto_t *facts =
         json_pack("{s:s, s:s, s:i, s:b, s:s, s:o, s:o}", "version", TALLY_VERSION,
                   "comm", job->comm->ops->about.name, "ranks", job->comm->size,
                   "simulated", job->comm->ops->spend != NULL, "trainer", job->trainer,
                   "clocks", clocks, "options", tally_config_json(job->options));
-    char *text = facts ? json_dumps(facts, JSON_COMPACT) : NULL;
-    json_decref(facts);
-    return text;
+
+    return facts ? json_dumps(facts, JSON_COMPACT) : NULL;
 }
 
 /* Listens to the end even when nothing can be written: nobody must wait for us. */
@@ -331,13 +330,12 @@ static tally_status write_file(teller *t, const char *fresh, const head *all)
 {
     const job_outline *job = t->job;
     chrome_file *w = t->to;
-    char *facts = print_facts(job, all);
+    TALLY_SCOPED char *facts = print_facts(job, all);
     double zero = (double)INFINITY;
 
     for (int r = 0; r < job->comm->size; r++)
         zero = fmin(zero, fmax(all[r].first, t->from));
     chrome_open(w, fresh, zero, facts);
-    free(facts);
     begin_rank(t, all, 0);
     tell(t);
     for (int r = 1; r < job->comm->size && !t->status; r++) {

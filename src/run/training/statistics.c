@@ -90,14 +90,13 @@ static sample_subset choose_samples(const tally_run *run)
 /* 0 if the layer has no running statistics. */
 static double momentum_of(const tally_layer *l)
 {
-    const tally_option *o = tally_options_find(&l->ops->about, "momentum");
     char text[TALLY_OPTION_TEXT_MOST];
 
-    if (!o || l->buffers < 2 ||
-        !tally_provides(&l->ops->about, l->options, "batch_statistics") ||
-        tally_option_print(o, l->options, text, sizeof text))
+    if (l->buffers < 2 ||
+        !tally_provides(&l->ops->about, l->options, "batch_statistics"))
         return 0;
-    return strtod(text, NULL);
+    return strtod(tally_options_get(&l->ops->about, l->options, "momentum", text),
+                  NULL);
 }
 
 /* change: the mean of b' - b.  A layer's first buffer is its mean, and the second its spread.

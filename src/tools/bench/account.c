@@ -85,7 +85,7 @@ static reading read_counters(const tally_run *run)
     r.received = run->comm->traffic[TALLY_EXCHANGE].received_away;
     r.away = counters.sent_away + own.away[COMM_CONTROL];
     r.messages = own.step_messages;
-    r.bytes.training = (double)job_counters_sent(&counters);
+    r.bytes.training = (double)counters.sent;
     for (int k = 0; k < BENCH_PURPOSES; k++)
         r.bytes.purpose[k] = (double)own.sent[k];
     return r;

@@ -13,7 +13,7 @@ enum {
 }; /* those before it: a run's setup is not measured */
 
 typedef struct bench_bytes {
-    double training; /* as job_counters_sent */
+    double training; /* as job_counters.sent */
     double purpose[BENCH_PURPOSES];
 } bench_bytes;
 
