@@ -64,7 +64,7 @@ static bool measure_stages(const tally_run *run, workload *w)
     enum { MAX_BYTES = 128 << 20 };
 
     static const net_split all = {.stages = 1};
-    __attribute__((cleanup(tally_objective_close))) tally_objective net = {0};
+    SCOPED_OBJECTIVE net = {0};
     run_internals in = *run_internals_of(run);
     tally_config o = *run->options;
     tally_run whole = *run;

@@ -345,7 +345,7 @@ tally_status workload_split(workload *w, const tally_run *run)
     const double batch = (double)o->batch, sleep = workload_sleep(run);
     const double batches =
         o->accumulate ? (double)o->accumulate : w->rows / run->workers / batch;
-    __attribute__((cleanup(tally_objective_close))) tally_objective first = {0};
+    SCOPED_OBJECTIVE first = {0};
     const pipeline_schedule schedule = run_stage_schedule(o, &run->source, 1);
     const tally_network net = tally_network_of(run->comm);
     const bool has_free_messages = sim_counts_flops(run->comm) &&

@@ -45,16 +45,11 @@ static tally_status read_stage(const tally_run *run, tally_checkpoint *stage, ch
 {
     const tally_net *net = tally_tuned_net(&run->net);
     tally_config o = *run->options;
-    tally_objective whole = {0};
+    SCOPED_OBJECTIVE whole = {0};
 
     if (net && net->tuning->in_memory) o.freeze = NULL; /* the file has all tensors */
-    tally_status status = run_task_describe(&o, &run->source, (net_split){0}, &whole);
-
-    if (!status)
-        status =
-            tally_weights_read_stage(run->options->start, &whole, stage, why, most);
-    tally_objective_close(&whole);
-    return status;
+    TALLY_TRY(run_task_describe(&o, &run->source, (net_split){0}, &whole));
+    return tally_weights_read_stage(run->options->start, &whole, stage, why, most);
 }
 
 static tally_status read_weights(const tally_run *run, const tally_objective *f,

@@ -19,8 +19,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#define SCOPED_OBJECTIVE __attribute__((cleanup(tally_objective_close))) tally_objective
-
 static const tally_tensor *find_same(const tally_layout *layout, const tally_tensor *t)
 {
     for (size_t i = 0; i < layout->count; i++)

@@ -14,6 +14,9 @@ typedef struct run_task {
     step_hook hook;
 } run_task;
 
+/* A local objective that is closed on every return; it starts as {0}. */
+#define SCOPED_OBJECTIVE __attribute__((cleanup(tally_objective_close))) tally_objective
+
 /* Opens run->net as the objective of --task, and adds the hook for its metrics.  t must not
  * move, and is closed after run->net.  Local. */
 tally_status run_task_open(run_task *t, tally_run *run);
