@@ -300,19 +300,9 @@ tally_status tally_inference_load(tally_inference *m, const tally_source *s)
 /* ---- the public functions ---- */
 
 /* The data supplies the schema that a run lacks, or completes one that has no sizes. */
-static tally_status load_for_data(tally_inference *m, const tally_source *data)
-{
-    if (!data->schema || !*data->schema) return tally_inference_load(m, data);
-    json_decref(m->schema);
-    m->schema = json_loads(data->schema, 0, NULL);
-    if (!m->schema) return TALLY_FAIL(MEMORY, "no memory for a schema");
-    TALLY_TRY(read_schema(m));
-    return tally_inference_load(m, &m->source);
-}
-
 static tally_status load(tally_inference *m)
 {
-    tally_source data = {0};
+    __attribute__((cleanup(tally_source_close))) tally_source data = {0};
 
     assert(m && m->run.options);
     if (m->schema && (m->kind != TALLY_INPUT_FEATURES || m->source.features))
@@ -321,9 +311,12 @@ static tally_status load(tally_inference *m)
 
     if (m->schema && !stored) return TALLY_FAIL(MEMORY, "no memory for a schema");
     TALLY_TRY(tally_source_open_as(&data, m->run.options->data, stored ? stored : ""));
-    tally_status status = load_for_data(m, &data);
-    tally_source_close(&data);
-    return status;
+    if (!data.schema || !*data.schema) return tally_inference_load(m, &data);
+    json_decref(m->schema);
+    m->schema = json_loads(data.schema, 0, NULL);
+    if (!m->schema) return TALLY_FAIL(MEMORY, "no memory for a schema");
+    TALLY_TRY(read_schema(m));
+    return tally_inference_load(m, &m->source);
 }
 
 tally_status tally_inference_open_from(tally_inference **model,

@@ -9,10 +9,9 @@
 
 typedef struct tally_prompt {
     uint32_t *token; /* owned; at least one */
-    size_t count, capacity;
+    size_t count;
     uint32_t end_of_turn; /* ends an answer; TALLY_NO_TOKEN: the prompt is no chat */
     bool starts_text;     /* what follows is the start of a text or of an answer */
-    bool lacks_memory;
 } tally_prompt;
 
 /* The caller frees p->token, also after a failure.  Returns TALLY_OPTION, TALLY_FORMAT,

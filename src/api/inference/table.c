@@ -144,37 +144,26 @@ bool tally_inference_takes_numbers(tally_inference *m)
 /* Makes the next cell a column of one row.  word[1] <- its value; for a text, word holds the offsets. */
 static bool take_cell(tally_passage *rest, tally_arrow_column *c, int64_t word[2])
 {
+    static const char codes[] = {'d', 'f', 'q', 't', 's'};
+    static const tally_arrow_type types[] = {TALLY_ARROW_FLOAT64, TALLY_ARROW_FLOAT32,
+                                             TALLY_ARROW_INT64, TALLY_ARROW_TIMESTAMP,
+                                             TALLY_ARROW_TEXT};
     size_t size = 1 + sizeof *word;
+    const char *code = rest->n < size ? NULL : memchr(codes, *rest->at, sizeof codes);
 
-    if (rest->n < size) return false;
+    if (!code) return false;
     memcpy(&word[1], rest->at + 1, sizeof *word);
     *c = (tally_arrow_column){.name = "",
+                              .type = types[code - codes],
                               .declared = TALLY_TYPE_STRING,
                               .ticks = 1000000000,
                               .zone = "",
                               .values = &word[1]};
-    switch (*rest->at) {
-    case 'd':
-        c->type = TALLY_ARROW_FLOAT64;
-        break;
-    case 'f':
-        c->type = TALLY_ARROW_FLOAT32;
-        break;
-    case 'q':
-        c->type = TALLY_ARROW_INT64;
-        break;
-    case 't':
-        c->type = TALLY_ARROW_TIMESTAMP;
-        break;
-    case 's':
+    if (c->type == TALLY_ARROW_TEXT) {
         if ((uint64_t)word[1] > rest->n - size) return false;
-        c->type = TALLY_ARROW_TEXT;
         c->offset = word;
         c->values = rest->at + size;
         size += (size_t)word[1];
-        break;
-    default:
-        return false;
     }
     *rest = (tally_passage){rest->at + size, rest->n - size};
     return true;
