@@ -122,29 +122,6 @@ static tally_status count_stages(const memory_job *job, double budget, bool may_
     return TALLY_OK;
 }
 
-/* *found <- the job with the fewest changes that fits; *bytes <- its largest rank, or 0. */
-static tally_status find_split(const memory_job *job, double budget, bool may_split,
-                               memory_job *found, double *bytes)
-{
-    size_t stages;
-    rank_memory m;
-
-    *bytes = 0;
-    TALLY_TRY(count_stages(job, budget, may_split, &stages));
-    for (int recomputes = job->options.recompute; stages && recomputes < 2;
-         recomputes++) {
-        *found = with_stages(*job, stages);
-        found->options.recompute = recomputes;
-        do {
-            TALLY_TRY(plan_largest(found, budget, &m));
-            if (rank_memory_total(&m) > budget) continue;
-            *bytes = rank_memory_total(&m);
-            return TALLY_OK;
-        } while (memory_shrink_micro_batch(found));
-    }
-    return TALLY_OK;
-}
-
 /* ---- options that allow a split ---- */
 
 typedef struct adapted {
@@ -215,16 +192,27 @@ static void describe(const memory_job *job, const tally_config *o, double bytes,
                           used > start ? " and" : "");
 }
 
+/* Describes the job with the fewest changes from `start` that fits, if there is one. */
 static bool try_split(const memory_job *job, const memory_job *start, double budget,
                       bool may_split, const char *replacements, char *text, size_t size)
 {
-    memory_job found = *start;
-    double bytes = 0;
+    size_t stages;
+    rank_memory m;
 
-    if (find_split(start, budget, may_split, &found, &bytes) || !(bytes > 0))
-        return false;
-    describe(job, &found.options, bytes, replacements, text, size);
-    return true;
+    if (count_stages(start, budget, may_split, &stages) || !stages) return false;
+    for (int recomputes = start->options.recompute; recomputes < 2; recomputes++) {
+        memory_job found = with_stages(*start, stages);
+
+        found.options.recompute = recomputes;
+        do {
+            if (plan_largest(&found, budget, &m)) return false;
+            if (rank_memory_total(&m) > budget) continue;
+            describe(job, &found.options, rank_memory_total(&m), replacements, text,
+                     size);
+            return true;
+        } while (memory_shrink_micro_batch(&found));
+    }
+    return false;
 }
 
 /* Divides among the ranks what one of them holds, if the other options allow that as they are. */

@@ -359,30 +359,22 @@ static bool is_among(const reader *r, const tally_reading *readings, size_t coun
     return false;
 }
 
-/* The lines of a file with `readings` among them. */
-static void merge(tally_strbuf *to, reader *r, uint64_t step,
-                  const tally_reading *readings, size_t count)
-{
-    size_t done = 0;
-
-    while (next_line(r)) {
-        for (; r->step > step && done < count; done++)
-            print(to, step, readings[done]);
-        if (r->step != step || !is_among(r, readings, count))
-            tally_strbuf_add(to, r->line, r->length);
-    }
-    for (; done < count; done++)
-        print(to, step, readings[done]);
-}
-
 tally_status tally_metrics_add(const char *path, uint64_t step,
                                const tally_reading *readings, size_t count)
 {
     SCOPED_READER r = {0};
     TALLY_SCOPED_STRBUF merged = {0};
+    size_t done = 0;
 
     TALLY_TRY(tally_file_read(path, SIZE_MAX / 2, &r.text, &r.n));
-    merge(&merged, &r, step, readings, count);
+    while (next_line(&r)) {
+        for (; r.step > step && done < count; done++)
+            print(&merged, step, readings[done]);
+        if (r.step != step || !is_among(&r, readings, count))
+            tally_strbuf_add(&merged, r.line, r.length);
+    }
+    for (; done < count; done++)
+        print(&merged, step, readings[done]);
     TALLY_TRY(tally_strbuf_status(&merged));
     return tally_file_replace(path, merged.at, merged.n);
 }

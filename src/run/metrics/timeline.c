@@ -326,6 +326,7 @@ static void begin_rank(const teller *t, const head *all, int rank)
     chrome_begin_rank(t->to, rank, stages > 1 ? place : all[rank].host);
 }
 
+/* fresh: the file that is written before it is renamed. */
 static tally_status write_file(teller *t, const char *fresh, const head *all)
 {
     const job_outline *job = t->job;
@@ -345,21 +346,6 @@ static tally_status write_file(teller *t, const char *fresh, const head *all)
     if (!w->status) w->status = t->status; /* then nothing is left of the file */
     if (!w->status) w->status = tally_lock_confirm(t->lock);
     return chrome_publish(w, job->options->trace);
-}
-
-/* fresh: the file that is written before it is renamed. */
-static tally_status meet(teller *t, const char *fresh, head *all)
-{
-    tally_comm *c = t->job->comm;
-    head mine = head_of(t);
-
-    TALLY_TRY(comm_gather_all(c, &mine, sizeof mine, all));
-    t->from = -(double)INFINITY;
-    for (int r = 0; r < c->size; r++)
-        t->from = fmax(t->from, all[r].lost);
-    if (c->rank == 0) return write_file(t, fresh, all);
-    tell(t);
-    return t->status;
 }
 
 tally_status tally_timeline_write(const tally_timeline *timeline, tally_lock *lock)
@@ -384,7 +370,15 @@ tally_status tally_timeline_write(const tally_timeline *timeline, tally_lock *lo
                   .to = w,
                   .lock = lock,
                   .before = timeline->before,
+                  .from = -(double)INFINITY,
                   .ends = ends};
     TALLY_TRY(look_at_clock(c, &t->after));
-    return tally_agree(c, meet(t, timeline->fresh, all));
+    const head mine = head_of(t);
+
+    TALLY_TRY(comm_gather_all(c, &mine, sizeof mine, all));
+    for (int r = 0; r < c->size; r++)
+        t->from = fmax(t->from, all[r].lost);
+    if (c->rank == 0) return tally_agree(c, write_file(t, timeline->fresh, all));
+    tell(t);
+    return tally_agree(c, t->status);
 }

@@ -219,34 +219,6 @@ tally_status tally_weights_read(const char *path, const tally_objective *net,
 
 /* ---- the inverse ---- */
 
-/* arrays and values have room for all tensors of the model. */
-static tally_status write_matched(const importer *in, const char *path,
-                                  tally_array *arrays, tally_real *values)
-{
-    const char *format = tally_safetensors_metadata(in->header, "format");
-    const char *const metadata[] = {"format", format ? format : "pt", NULL};
-    TALLY_SCOPED void *bytes = NULL;
-    size_t count = 0, n = 0;
-
-    for (size_t k = 0; k < in->model.count; k++) {
-        const tally_torch_tensor *t = &in->model.tensors[k];
-        const tally_state_tensor *as = in->matching.of[k];
-        tally_real *to = values + t->own->span.first;
-
-        if (!as) continue;
-        for (size_t i = 0; i < t->own->span.count; i++)
-            to[tally_state_index(as, i)] = t->at[tally_torch_index(t, i)];
-        arrays[count++] = (tally_array){as->array->name,
-                                        TALLY_REAL_DTYPE,
-                                        as->array->dimensions,
-                                        as->array->shape,
-                                        to,
-                                        t->own->span.count * sizeof *to};
-    }
-    TALLY_TRY(tally_safetensors_pack(arrays, count, metadata, &bytes, &n));
-    return tally_file_replace(path, bytes, n);
-}
-
 tally_status tally_weights_write_like(const char *path, const char *like,
                                       const tally_objective *net,
                                       const tally_checkpoint *what)
@@ -261,5 +233,26 @@ tally_status tally_weights_write_like(const char *path, const char *like,
     TALLY_TRY(map_files(&in));
     TALLY_TRY(tally_arena_check(&in.arena, "the weights of %s", path));
     TALLY_TRY(match(&in, net, &weights));
-    return write_matched(&in, path, arrays, values);
+    const char *format = tally_safetensors_metadata(in.header, "format");
+    const char *const metadata[] = {"format", format ? format : "pt", NULL};
+    TALLY_SCOPED void *bytes = NULL;
+    size_t count = 0, n = 0;
+
+    for (size_t k = 0; k < in.model.count; k++) {
+        const tally_torch_tensor *t = &in.model.tensors[k];
+        const tally_state_tensor *as = in.matching.of[k];
+        tally_real *to = values + t->own->span.first;
+
+        if (!as) continue;
+        for (size_t i = 0; i < t->own->span.count; i++)
+            to[tally_state_index(as, i)] = t->at[tally_torch_index(t, i)];
+        arrays[count++] = (tally_array){as->array->name,
+                                        TALLY_REAL_DTYPE,
+                                        as->array->dimensions,
+                                        as->array->shape,
+                                        to,
+                                        t->own->span.count * sizeof *to};
+    }
+    TALLY_TRY(tally_safetensors_pack(arrays, count, metadata, &bytes, &n));
+    return tally_file_replace(path, bytes, n);
 }
