@@ -5,6 +5,7 @@
  * A run that repeats them keeps a copy in its manifest, so it resumes without the earlier folder. */
 
 #include "base/file.h"
+#include "base/system/directory.h"
 #include "base/text.h"
 #include "comm/comm.h"
 #include "data/json.h"
@@ -113,18 +114,16 @@ static tally_status read_copy(record *r, const char *resumed)
 
 static tally_status read_metrics(record *r)
 {
-    char path[TALLY_PATH_MOST];
     bool exists;
 
-    TALLY_TRY(tally_path(path, "%s/metrics.jsonl", r->folder));
-    TALLY_TRY(tally_file_look(path, &exists, NULL));
+    TALLY_TRY(tally_directory_has(r->folder, "metrics.jsonl", &exists));
     if (!exists)
         return TALLY_FAIL(
             OPTION,
             "--batch-shares %s is neither a run folder nor a list of positive "
             "numbers such as 1x1x2x4",
             r->folder);
-    return tally_metrics_visit(path, BATCH_SHARE_METRIC, add_line, r);
+    return tally_metrics_visit_run(r->folder, BATCH_SHARE_METRIC, add_line, r);
 }
 
 static tally_status read_changes(record *r, const char *resumed)

@@ -158,7 +158,7 @@ tally_status tally_metrics_open_events(tally_metrics *metrics, const char *folde
     if (metrics->events) fclose(metrics->events);
     metrics->events = live_events_open(folder, step, &is_first);
     if (is_first)
-        TALLY_TRY(tally_metrics_visit(metrics->path, "", add_event, metrics->events));
+        TALLY_TRY(tally_metrics_visit_run(folder, "", add_event, metrics->events));
     tally_metrics_flush(metrics);
     return TALLY_OK;
 }
@@ -311,14 +311,19 @@ tally_status tally_metrics_find(tally_metrics *metrics, const char *name, double
     return TALLY_OK;
 }
 
-tally_status tally_metrics_visit(const char *path, const char *prefix,
-                                 tally_status (*visit)(void *context, uint64_t step,
-                                                       tally_reading line),
-                                 void *context)
+tally_status tally_metrics_visit_run(const char *folder, const char *prefix,
+                                     tally_status (*visit)(void *context, uint64_t step,
+                                                           tally_reading line),
+                                     void *context)
 {
     const size_t length = strlen(prefix);
+    char path[TALLY_PATH_MOST];
     SCOPED_READER r = {0};
+    bool exists;
 
+    TALLY_TRY(tally_path(path, "%s/metrics.jsonl", folder));
+    TALLY_TRY(tally_file_look(path, &exists, NULL));
+    if (!exists) return TALLY_OK;
     TALLY_TRY(tally_file_read(path, SIZE_MAX / 2, &r.text, &r.n));
     while (next_line(&r)) {
         if (!r.name || strncmp(r.name, prefix, length) != 0) continue;
@@ -329,19 +334,6 @@ tally_status tally_metrics_visit(const char *path, const char *prefix,
         TALLY_TRY(visit(context, r.step, (tally_reading){r.name + length, value}));
     }
     return TALLY_OK;
-}
-
-tally_status tally_metrics_visit_run(const char *folder, const char *prefix,
-                                     tally_status (*visit)(void *context, uint64_t step,
-                                                           tally_reading line),
-                                     void *context)
-{
-    char path[TALLY_PATH_MOST];
-    bool exists;
-
-    TALLY_TRY(tally_path(path, "%s/metrics.jsonl", folder));
-    TALLY_TRY(tally_file_look(path, &exists, NULL));
-    return exists ? tally_metrics_visit(path, prefix, visit, context) : TALLY_OK;
 }
 
 tally_status tally_metrics_truncate(const char *folder, uint64_t step)

@@ -64,14 +64,8 @@ typedef struct tally_reading {
     double value;
 } tally_reading;
 
-/* Calls `visit` for each line of a file whose name begins with `prefix`, with the rest of the
- * name, until a call fails. */
-tally_status tally_metrics_visit(const char *path, const char *prefix,
-                                 tally_status (*visit)(void *context, uint64_t step,
-                                                       tally_reading line),
-                                 void *context);
-
-/* The same for the metrics of a run folder, which may have none. */
+/* Calls `visit` for each line of a run folder's metrics, if it has any, whose name begins with `prefix`,
+ * with the rest of the name, until a call fails. */
 tally_status tally_metrics_visit_run(const char *folder, const char *prefix,
                                      tally_status (*visit)(void *context, uint64_t step,
                                                            tally_reading line),
