@@ -26,10 +26,9 @@ static const tally_option options[] = {
                  "decay rate of the squared gradients and squared updates"),
     TALLY_OPTION(REAL, adadelta, epsilon, "1e-6", "(0, inf)",
                  "added to both running averages for numerical stability"),
-    TALLY_OPTION(REAL, adadelta, l2, "0", "[0, inf)",
-                 "L2 penalty, added to the gradient"),
-    TALLY_OPTION(REAL, adadelta, decay, "0", "[0, inf)", "decoupled weight decay"),
-    TALLY_END};
+    TALLY_DECAY_OPTIONS(adadelta),
+    TALLY_END,
+};
 
 typedef struct weights {
     tally_real rate, keep, rest, epsilon;

@@ -26,10 +26,9 @@ static const tally_option options[] = {
                  "the learning rate is divided by 1 + (t - 1) rate_decay"),
     TALLY_OPTION(REAL, adagrad, epsilon, "1e-10", "(0, inf)",
                  "added to the denominator for numerical stability"),
-    TALLY_OPTION(REAL, adagrad, l2, "0", "[0, inf)",
-                 "L2 penalty, added to the gradient"),
-    TALLY_OPTION(REAL, adagrad, decay, "0", "[0, inf)", "decoupled weight decay"),
-    TALLY_END};
+    TALLY_DECAY_OPTIONS(adagrad),
+    TALLY_END,
+};
 
 static tally_status open(tally_rule *r)
 {

@@ -13,16 +13,13 @@
 #include <stddef.h>
 
 static const tally_option options[] = {
-    TALLY_OPTION(REAL, tally_two_moments, beta1, "0.9", "[0, 1)",
-                 "decay rate of the first moment"),
-    TALLY_OPTION(REAL, tally_two_moments, beta2, "0.999", "[0, 1)",
-                 "decay rate of the second moment"),
-    TALLY_OPTION(REAL, tally_two_moments, epsilon, "1e-8", "(0, inf)",
-                 "added to the denominator for numerical stability"),
+    TALLY_BETA_OPTIONS,
+    TALLY_EPSILON_OPTION,
     TALLY_OPTION(REAL, tally_two_moments, l2, "0", "[0, inf)",
                  "L2 penalty, added to the gradient"),
     TALLY_NU_OPTION,
-    TALLY_END};
+    TALLY_END,
+};
 
 const tally_rule_ops tally_rule_adam = {
     .about =

@@ -9,47 +9,27 @@
  * Algorithm 2; epsilon, which the paper leaves out, keeps u from zero as in PyTorch.
  * State: 2 vectors.  Elementwise, without a root. */
 
-#include "kernels/vector/elementary.h"
 #include "optim/optimizer/decay.h"
 #include "optim/optimizer/rule.h"
+#include "optim/optimizer/two_moments.h"
 
 #include <stddef.h>
 #include <tgmath.h>
 
-typedef struct adamax {
-    double beta1, beta2, epsilon, l2, decay;
-} adamax;
-
 static const tally_option options[] = {
-    TALLY_OPTION(REAL, adamax, beta1, "0.9", "[0, 1)",
+    TALLY_OPTION(REAL, tally_two_moments, beta1, "0.9", "[0, 1)",
                  "decay rate of the first moment"),
-    TALLY_OPTION(REAL, adamax, beta2, "0.999", "[0, 1)",
+    TALLY_OPTION(REAL, tally_two_moments, beta2, "0.999", "[0, 1)",
                  "decay rate of the infinity norm"),
-    TALLY_OPTION(REAL, adamax, epsilon, "1e-8", "(0, inf)",
+    TALLY_OPTION(REAL, tally_two_moments, epsilon, "1e-8", "(0, inf)",
                  "added to the absolute gradient for numerical stability"),
-    TALLY_OPTION(REAL, adamax, l2, "0", "[0, inf)",
-                 "L2 penalty, added to the gradient"),
-    TALLY_OPTION(REAL, adamax, decay, "0", "[0, inf)", "decoupled weight decay"),
-    TALLY_END};
+    TALLY_DECAY_OPTIONS(tally_two_moments),
+    TALLY_END,
+};
 
-typedef struct weights {
-    tally_real beta1, rest1, beta2, epsilon, step;
-} weights;
-
-static weights weights_of(const adamax *o, const tally_step *t)
-{
-    return (weights){
-        .beta1 = (tally_real)o->beta1,
-        .rest1 = (tally_real)(1 - o->beta1),
-        .beta2 = (tally_real)o->beta2,
-        .epsilon = (tally_real)o->epsilon,
-        .step =
-            (tally_real)(t->rate / (1 - tally_math_pow(o->beta1, (double)t->number))),
-    };
-}
-
-static void move(const tally_stretch *p, weights a, const tally_real *restrict g,
-                 tally_real *const *mu, tally_real *restrict w)
+static void move(const tally_stretch *p, tally_two_moments_weights a,
+                 const tally_real *restrict g, tally_real *const *mu,
+                 tally_real *restrict w)
 {
     tally_real *restrict m = mu[0], *restrict u = mu[1];
 
@@ -66,10 +46,10 @@ static void move(const tally_stretch *p, weights a, const tally_real *restrict g
 static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
                           tally_real *w, tally_view agreed)
 {
-    const adamax *o = r->options;
+    const tally_two_moments *o = r->options;
     tally_stretches all = tally_stretches_of(r->layout, s, o->l2, t->rate * o->decay);
     tally_real *const mu[] = {r->state.at[0], r->state.at[1]};
-    weights a = weights_of(o, t);
+    tally_two_moments_weights a = tally_two_moments_weights_of(o, t);
     tally_stretch p;
 
     while (tally_stretches_next(&all, &p))
@@ -88,7 +68,7 @@ const tally_rule_ops tally_rule_adamax = {
               .brief = "AdaMax: Adam with the infinity norm",
               .paper = "arXiv:1412.6980",
               .options = options,
-              .options_size = sizeof(adamax),
+              .options_size = sizeof(tally_two_moments),
               .slots = slots,
               .brings = "rate=0.001\nprovides derived_rate adam_steps"},
     .apply = apply,

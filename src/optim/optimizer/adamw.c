@@ -13,12 +13,8 @@
 #include <stddef.h>
 
 static const tally_option options[] = {
-    TALLY_OPTION(REAL, tally_two_moments, beta1, "0.9", "[0, 1)",
-                 "decay rate of the first moment"),
-    TALLY_OPTION(REAL, tally_two_moments, beta2, "0.999", "[0, 1)",
-                 "decay rate of the second moment"),
-    TALLY_OPTION(REAL, tally_two_moments, epsilon, "1e-8", "(0, inf)",
-                 "added to the denominator for numerical stability"),
+    TALLY_BETA_OPTIONS,
+    TALLY_EPSILON_OPTION,
     TALLY_OPTION(REAL, tally_two_moments, decay, "0.01", "[0, inf)",
                  "decoupled weight decay"),
     {.name = "coupled_decay",
@@ -30,7 +26,7 @@ static const tally_option options[] = {
     TALLY_NU_OPTION,
     TALLY_EMBEDDING_RATE_OPTION(tally_two_moments),
     TALLY_OUTPUT_RATE_OPTIONS(tally_two_moments),
-    TALLY_END
+    TALLY_END,
 };
 
 static tally_status move(tally_rule *r, const tally_step *t, tally_span s,

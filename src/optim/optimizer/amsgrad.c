@@ -19,17 +19,11 @@
 #include <tgmath.h>
 
 static const tally_option options[] = {
-    TALLY_OPTION(REAL, tally_two_moments, beta1, "0.9", "[0, 1)",
-                 "decay rate of the first moment"),
-    TALLY_OPTION(REAL, tally_two_moments, beta2, "0.999", "[0, 1)",
-                 "decay rate of the second moment"),
-    TALLY_OPTION(REAL, tally_two_moments, epsilon, "1e-8", "(0, inf)",
-                 "added to the denominator for numerical stability"),
-    TALLY_OPTION(REAL, tally_two_moments, l2, "0", "[0, inf)",
-                 "L2 penalty, added to the gradient"),
-    TALLY_OPTION(REAL, tally_two_moments, decay, "0", "[0, inf)",
-                 "decoupled weight decay"),
-    TALLY_END};
+    TALLY_BETA_OPTIONS,
+    TALLY_EPSILON_OPTION,
+    TALLY_DECAY_OPTIONS(tally_two_moments),
+    TALLY_END,
+};
 
 static void move(const tally_stretch *p, tally_two_moments_weights a,
                  const tally_real *restrict g, tally_real *const *mvh,

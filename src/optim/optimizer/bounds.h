@@ -5,11 +5,12 @@
 
 #include "tally/rule.h"
 
+#include "optim/optimizer/two_moments.h"
+
 typedef struct tally_bounds {
-    double beta1, beta2, epsilon;
-    double final; /* in units of the rate */
-    double gamma; /* how fast the bounds close */
-    double l2, decay;
+    tally_two_moments adam; /* must be first */
+    double final;           /* in units of the rate */
+    double gamma;           /* how fast the bounds close */
 } tally_bounds;
 
 extern const tally_option tally_bounds_options[];

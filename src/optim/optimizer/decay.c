@@ -9,41 +9,6 @@
 
 #include "optim/optimizer/decay.h"
 
-tally_stretches tally_stretches_of(const tally_layout *layout, tally_span s, double l2,
-                                   double shrink)
-{
-    return (tally_stretches){layout, s.first, s.first + s.count, l2, shrink};
-}
-
-/* Where the run of tensors that decay like the one at coordinate `at` ends. */
-static size_t end_of_run(const tally_layout *layout, size_t at, bool *decays)
-{
-    const tally_tensor *t = tally_layout_tensor(layout, at);
-    const tally_tensor *past = layout->tensors + layout->count;
-
-    *decays = t->decays;
-    while (t + 1 < past && t[1].decays == *decays)
-        t++;
-    return t->span.first + t->span.count;
-}
-
-bool tally_stretches_next(tally_stretches *stretches, tally_stretch *stretch)
-{
-    bool decays = false, some = stretches->l2 > 0 || stretches->shrink > 0;
-    size_t end = stretches->end;
-
-    if (stretches->at >= stretches->end) return false;
-    if (some) end = end_of_run(stretches->layout, stretches->at, &decays);
-    *stretch = (tally_stretch){
-        .first = stretches->at,
-        .end = end < stretches->end ? end : stretches->end,
-        .l2 = decays ? (tally_real)stretches->l2 : 0,
-        .shrink = decays ? (tally_real)stretches->shrink : 0,
-    };
-    stretches->at = stretch->end;
-    return true;
-}
-
 void tally_decay(const tally_layout *layout, tally_span s, double rate, double decay,
                  tally_real *w)
 {

@@ -19,15 +19,13 @@
 #include <tgmath.h>
 
 static const tally_option options[] = {
-    TALLY_OPTION(REAL, tally_two_moments, beta1, "0.9", "[0, 1)",
-                 "decay rate of the first moment"),
-    TALLY_OPTION(REAL, tally_two_moments, beta2, "0.999", "[0, 1)",
-                 "decay rate of the second moment"),
+    TALLY_BETA_OPTIONS,
     TALLY_OPTION(REAL, tally_two_moments, epsilon, "1e-6", "(0, inf)",
                  "added to the denominator for numerical stability"),
     TALLY_OPTION(REAL, tally_two_moments, decay, "0.01", "[0, inf)",
                  "weight decay, added to the update before the trust ratio"),
-    TALLY_END};
+    TALLY_END,
+};
 
 enum { BLOCK = 256 };
 

@@ -56,10 +56,9 @@ static const tally_option options[] = {
                  "exponent of the second moment; 0.5: square root, 0: no adaptation"),
     TALLY_OPTION(REAL, moments, epsilon, "1e-8", "(0, inf)",
                  "added to the denominator for numerical stability"),
-    TALLY_OPTION(REAL, moments, l2, "0", "[0, inf)",
-                 "L2 penalty, added to the gradient"),
-    TALLY_OPTION(REAL, moments, decay, "0", "[0, inf)", "decoupled weight decay"),
-    TALLY_END};
+    TALLY_DECAY_OPTIONS(moments),
+    TALLY_END,
+};
 
 /* scale: what the correction of u does to its power. */
 typedef struct weights {

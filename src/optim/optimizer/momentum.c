@@ -34,10 +34,9 @@ static const tally_option options[] = {
     TALLY_OPTION(REAL, momentum, beta, "0.9", "[0, 1)", "momentum factor"),
     TALLY_OPTION(REAL, momentum, damp, "0", "[0, 1]",
                  "dampening of the new gradient, for form=buffer"),
-    TALLY_OPTION(REAL, momentum, l2, "0", "[0, inf)",
-                 "L2 penalty, added to the gradient"),
-    TALLY_OPTION(REAL, momentum, decay, "0", "[0, inf)", "decoupled weight decay"),
-    TALLY_END};
+    TALLY_DECAY_OPTIONS(momentum),
+    TALLY_END,
+};
 
 static tally_status open(tally_rule *r)
 {

@@ -23,20 +23,18 @@
 #include <tgmath.h>
 
 typedef struct nadam {
-    double beta1, beta2, psi, epsilon, l2, decay;
+    tally_two_moments adam; /* must be first */
+    double psi;
 } nadam;
 
 static const tally_option options[] = {
-    TALLY_OPTION(REAL, nadam, beta1, "0.9", "[0, 1)", "decay rate of the first moment"),
-    TALLY_OPTION(REAL, nadam, beta2, "0.999", "[0, 1)",
-                 "decay rate of the second moment"),
+    TALLY_BETA_OPTIONS,
     TALLY_OPTION(REAL, nadam, psi, "0.004", "[0, inf)",
                  "momentum decay: how fast momentum grows from beta1 / 2 to beta1"),
-    TALLY_OPTION(REAL, nadam, epsilon, "1e-8", "(0, inf)",
-                 "added to the denominator for numerical stability"),
-    TALLY_OPTION(REAL, nadam, l2, "0", "[0, inf)", "L2 penalty, added to the gradient"),
-    TALLY_OPTION(REAL, nadam, decay, "0", "[0, inf)", "decoupled weight decay"),
-    TALLY_END};
+    TALLY_EPSILON_OPTION,
+    TALLY_DECAY_OPTIONS(tally_two_moments),
+    TALLY_END,
+};
 
 /* Where the product stands: a cache, not state. */
 typedef struct sequence {
@@ -46,7 +44,7 @@ typedef struct sequence {
 
 static double momentum_at(const nadam *o, uint64_t t)
 {
-    return o->beta1 * (1 - tally_math_pow(0.96, (double)t * o->psi) / 2);
+    return o->adam.beta1 * (1 - tally_math_pow(0.96, (double)t * o->psi) / 2);
 }
 
 /* Always multiplied from 1 up: the same bits after a resume. */
@@ -70,54 +68,28 @@ static void close(tally_rule *r)
 }
 
 /* now, ahead: what g and m weigh in the step, the rate included. */
-typedef struct weights {
-    tally_real beta1, rest1, beta2, rest2, epsilon, now, ahead, root;
-} weights;
-
-static weights weights_of(const tally_rule *r, const tally_step *t)
-{
-    const nadam *o = r->options;
-    double mu = momentum_at(o, t->number), next = momentum_at(o, t->number + 1);
-    double product = product_at(r->inner, o, t->number);
-
-    return (weights){
-        .beta1 = (tally_real)o->beta1,
-        .rest1 = (tally_real)(1 - o->beta1),
-        .beta2 = (tally_real)o->beta2,
-        .rest2 = (tally_real)(1 - o->beta2),
-        .epsilon = (tally_real)o->epsilon,
-        .now = (tally_real)(t->rate * (1 - mu) / (1 - product)),
-        .ahead = (tally_real)(t->rate * next / (1 - product * next)),
-        .root = (tally_real)(1 / sqrt(1 - tally_math_pow(o->beta2, (double)t->number))),
-    };
-}
-
-static void move(const tally_stretch *p, weights a, const tally_real *restrict g,
-                 tally_real *const *mv, tally_real *restrict w)
-{
-    tally_real *restrict m = mv[0], *restrict v = mv[1];
-
-    for (size_t i = p->first; i < p->end; i++) {
-        tally_real slope = g[i] + p->l2 * w[i];
-
-        m[i] = a.beta1 * m[i] + a.rest1 * slope;
-        v[i] = a.beta2 * v[i] + a.rest2 * slope * slope;
-        w[i] -= p->shrink * w[i] +
-                (a.now * slope + a.ahead * m[i]) / (sqrt(v[i]) * a.root + a.epsilon);
-    }
-}
-
 static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
-                          tally_real *w, tally_view agreed)
+                          tally_real *restrict w, tally_view agreed)
 {
     const nadam *o = r->options;
-    tally_stretches all = tally_stretches_of(r->layout, s, o->l2, t->rate * o->decay);
-    tally_real *const mv[] = {r->state.at[0], r->state.at[1]};
-    weights a = weights_of(r, t);
-    tally_stretch p;
+    const tally_two_moments_weights a = tally_two_moments_weights_of(&o->adam, t);
+    const double mu = momentum_at(o, t->number), next = momentum_at(o, t->number + 1);
+    const double product = product_at(r->inner, o, t->number);
+    const tally_real now = (tally_real)(t->rate * (1 - mu) / (1 - product));
+    const tally_real ahead = (tally_real)(t->rate * next / (1 - product * next));
+    tally_real *m = r->state.at[0], *v = r->state.at[1];
+    tally_stretches all =
+        tally_stretches_of(r->layout, s, o->adam.l2, t->rate * o->adam.decay);
 
-    while (tally_stretches_next(&all, &p))
-        move(&p, a, agreed.values, mv, w);
+    for (tally_stretch p; tally_stretches_next(&all, &p);)
+        for (size_t i = p.first; i < p.end; i++) {
+            tally_real slope = agreed.values[i] + p.l2 * w[i];
+
+            m[i] = a.beta1 * m[i] + a.rest1 * slope;
+            v[i] = a.beta2 * v[i] + a.rest2 * slope * slope;
+            w[i] -= p.shrink * w[i] +
+                    (now * slope + ahead * m[i]) / (sqrt(v[i]) * a.root + a.epsilon);
+        }
     return TALLY_OK;
 }
 

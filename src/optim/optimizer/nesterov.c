@@ -36,10 +36,9 @@ static const tally_option options[] = {
                  "evaluated"),
     TALLY_OPTION(REAL, nesterov, beta, "0.9", "[0, 1)",
                  "momentum factor; form=convex has its own schedule"),
-    TALLY_OPTION(REAL, nesterov, l2, "0", "[0, inf)",
-                 "L2 penalty, added to the gradient"),
-    TALLY_OPTION(REAL, nesterov, decay, "0", "[0, inf)", "decoupled weight decay"),
-    TALLY_END};
+    TALLY_DECAY_OPTIONS(nesterov),
+    TALLY_END,
+};
 
 /* Where the sequence of the convex form stands: a cache, not state. */
 typedef struct sequence {

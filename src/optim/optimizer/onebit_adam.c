@@ -22,28 +22,29 @@
 #include "kernels/vector/elementary.h"
 #include "optim/optimizer/decay.h"
 #include "optim/optimizer/rule.h"
+#include "optim/optimizer/two_moments.h"
 
 #include <stddef.h>
+#include <string.h>
 #include <tgmath.h>
 
 typedef struct onebit_adam {
-    double beta1, beta2, epsilon, floor, decay;
+    tally_two_moments adam; /* must be first */
+    double floor;
     uint64_t warmup;
 } onebit_adam;
 
 static const tally_option options[] = {
-    TALLY_OPTION(REAL, onebit_adam, beta1, "0.9", "[0, 1)",
-                 "decay rate of the first moment"),
-    TALLY_OPTION(REAL, onebit_adam, beta2, "0.999", "[0, 1)",
-                 "decay rate of the second moment"),
-    TALLY_OPTION(REAL, onebit_adam, epsilon, "1e-8", "(0, inf)",
-                 "added to the denominator for numerical stability"),
+    TALLY_BETA_OPTIONS,
+    TALLY_EPSILON_OPTION,
     TALLY_OPTION(REAL, onebit_adam, floor, "0.5", "[0, inf)",
                  "lower bound of sqrt(v), as a fraction of its mean"),
-    TALLY_OPTION(REAL, onebit_adam, decay, "0", "[0, inf)", "decoupled weight decay"),
+    TALLY_OPTION(REAL, tally_two_moments, decay, "0", "[0, inf)",
+                 "decoupled weight decay"),
     TALLY_OPTION(COUNT, onebit_adam, warmup, "200", "[1, 1e12]",
                  "steps until the variance v is frozen"),
-    TALLY_END};
+    TALLY_END,
+};
 
 enum { MEAN, SQUARE, ROOT };
 
@@ -59,8 +60,8 @@ static tally_status propose(tally_rule *r, const tally_step *t, tally_span s,
                             tally_real *g, tally_view *view)
 {
     const onebit_adam *o = r->options;
-    const tally_real keep = (tally_real)(o->beta1 * t->share);
-    const tally_real gain = (tally_real)(1 - o->beta1);
+    const tally_real keep = (tally_real)(o->adam.beta1 * t->share);
+    const tally_real gain = (tally_real)(1 - o->adam.beta1);
     const tally_real *m = r->state.at[MEAN];
 
     (void)view;
@@ -68,19 +69,6 @@ static tally_status propose(tally_rule *r, const tally_step *t, tally_span s,
     tally_vector_scale(gain, g + s.first, s.count, g + s.first);
     tally_vector_add(keep, m + s.first, s.count, g + s.first);
     return TALLY_OK;
-}
-
-static void learn(tally_rule *r, tally_span s, const tally_real *g)
-{
-    const onebit_adam *o = r->options;
-    const tally_real beta1 = (tally_real)o->beta1, rest1 = (tally_real)(1 - o->beta1);
-    const tally_real beta2 = (tally_real)o->beta2, rest2 = (tally_real)(1 - o->beta2);
-    tally_real *m = r->state.at[MEAN], *v = r->state.at[SQUARE];
-
-    for (size_t i = s.first; i < s.first + s.count; i++) {
-        m[i] = beta1 * m[i] + rest1 * g[i];
-        v[i] = beta2 * v[i] + rest2 * g[i] * g[i];
-    }
 }
 
 static void freeze(tally_rule *r, tally_span s)
@@ -96,44 +84,38 @@ static void freeze(tally_rule *r, tally_span s)
 }
 
 /* w <- w - step m / (max(corrected root, least) + epsilon) where v is not 0. */
-static void move(const tally_rule *r, const tally_step *t, tally_span s, tally_real *w)
+static tally_status apply_part(tally_rule *r, const tally_step *t, tally_span s,
+                               tally_real *w, tally_view agreed)
 {
     const onebit_adam *o = r->options;
-    const tally_real *m = r->state.at[MEAN], *v = r->state.at[SQUARE];
-    bool frozen = t->number > o->warmup;
-    double number = (double)(frozen ? o->warmup : t->number);
+    const tally_two_moments_weights a = tally_two_moments_weights_of(&o->adam, t);
+    const bool frozen = t->number > o->warmup;
     const tally_real correct =
-        (tally_real)(1 / sqrt(1 - tally_math_pow(o->beta2, number)));
+        frozen
+            ? (tally_real)(1 /
+                           sqrt(1 - tally_math_pow(o->adam.beta2, (double)o->warmup)))
+            : a.root;
     const tally_real least =
         frozen ? (tally_real)(o->floor * *(const double *)r->state.at[ROOT]) : 0;
-    const tally_real step =
-        (tally_real)(t->rate / (1 - tally_math_pow(o->beta1, (double)t->number)));
-    const tally_real epsilon = (tally_real)o->epsilon;
-    tally_stretches all = tally_stretches_of(r->layout, s, 0, t->rate * o->decay);
-    tally_stretch p;
+    const tally_real *g = agreed.values;
+    tally_real *m = r->state.at[MEAN], *v = r->state.at[SQUARE];
+    tally_stretches all = tally_stretches_of(r->layout, s, 0, t->rate * o->adam.decay);
 
-    while (tally_stretches_next(&all, &p))
+    if (frozen)
+        memcpy(m + s.first, g + s.first, s.count * sizeof *m);
+    else
+        for (size_t i = s.first; i < s.first + s.count; i++) {
+            m[i] = a.beta1 * m[i] + a.rest1 * g[i];
+            v[i] = a.beta2 * v[i] + a.rest2 * g[i] * g[i];
+        }
+    for (tally_stretch p; tally_stretches_next(&all, &p);)
         for (size_t i = p.first; i < p.end; i++) {
             tally_real root = sqrt(v[i]);
 
             if (root < least) root = least;
             w[i] -= p.shrink * w[i];
-            if (v[i] > 0) w[i] -= step * m[i] / (root * correct + epsilon);
+            if (v[i] > 0) w[i] -= a.step * m[i] / (root * correct + a.epsilon);
         }
-}
-
-static tally_status apply_part(tally_rule *r, const tally_step *t, tally_span s,
-                               tally_real *w, tally_view agreed)
-{
-    const onebit_adam *o = r->options;
-    tally_real *m = r->state.at[MEAN];
-
-    if (t->number <= o->warmup)
-        learn(r, s, agreed.values);
-    else
-        for (size_t i = s.first; i < s.first + s.count; i++)
-            m[i] = agreed.values[i];
-    move(r, t, s, w);
     return TALLY_OK;
 }
 

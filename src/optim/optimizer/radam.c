@@ -23,17 +23,12 @@
 #include <tgmath.h>
 
 static const tally_option options[] = {
-    TALLY_OPTION(REAL, tally_two_moments, beta1, "0.9", "[0, 1)",
-                 "decay rate of the first moment"),
-    TALLY_OPTION(REAL, tally_two_moments, beta2, "0.999", "[0, 1)",
-                 "decay rate of the second moment"),
+    TALLY_BETA_OPTIONS,
     TALLY_OPTION(REAL, tally_two_moments, epsilon, "1e-8", "(0, inf)",
                  "added to the denominator, before bias correction"),
-    TALLY_OPTION(REAL, tally_two_moments, l2, "0", "[0, inf)",
-                 "L2 penalty, added to the gradient"),
-    TALLY_OPTION(REAL, tally_two_moments, decay, "0", "[0, inf)",
-                 "decoupled weight decay"),
-    TALLY_END};
+    TALLY_DECAY_OPTIONS(tally_two_moments),
+    TALLY_END,
+};
 
 /* What the rate is multiplied by for m / (sqrt(v) + epsilon); 0: m alone, for now. */
 static double rectify(const tally_two_moments *o, const tally_step *t)

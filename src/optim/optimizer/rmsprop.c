@@ -37,10 +37,9 @@ static const tally_option options[] = {
                  "initial second moment: zero, or the first squared gradient"),
     TALLY_OPTION(REAL, rmsprop, epsilon, "1e-8", "(0, inf)",
                  "added to the denominator for numerical stability"),
-    TALLY_OPTION(REAL, rmsprop, l2, "0", "[0, inf)",
-                 "L2 penalty, added to the gradient"),
-    TALLY_OPTION(REAL, rmsprop, decay, "0", "[0, inf)", "decoupled weight decay"),
-    TALLY_END};
+    TALLY_DECAY_OPTIONS(rmsprop),
+    TALLY_END,
+};
 
 /* fade, gain: of v; keep, rest: of m; share: of m^2 taken off. */
 typedef struct weights {

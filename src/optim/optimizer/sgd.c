@@ -17,9 +17,9 @@ typedef struct sgd {
 } sgd;
 
 static const tally_option options[] = {
-    TALLY_OPTION(REAL, sgd, l2, "0", "[0, inf)", "L2 penalty, added to the gradient"),
-    TALLY_OPTION(REAL, sgd, decay, "0", "[0, inf)", "decoupled weight decay"),
-    TALLY_END};
+    TALLY_DECAY_OPTIONS(sgd),
+    TALLY_END,
+};
 
 static void move(const tally_stretch *p, tally_real rate, const tally_real *restrict g,
                  tally_real *restrict w)

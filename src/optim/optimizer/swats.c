@@ -24,21 +24,21 @@
 #include <tgmath.h>
 
 typedef struct swats {
-    double beta1, beta2, epsilon, close, relative;
+    tally_two_moments adam; /* must be first */
+    double close, relative;
 } swats;
 
 static const tally_option options[] = {
-    TALLY_OPTION(REAL, swats, beta1, "0.9", "[0, 1)", "decay rate of the first moment"),
-    TALLY_OPTION(REAL, swats, beta2, "0.999", "[0, 1)",
-                 "decay rate of the second moment"),
-    TALLY_OPTION(REAL, swats, epsilon, "1e-9", "(0, inf)",
+    TALLY_BETA_OPTIONS,
+    TALLY_OPTION(REAL, tally_two_moments, epsilon, "1e-9", "(0, inf)",
                  "added to the denominator, before bias correction"),
     TALLY_OPTION(REAL, swats, close, NULL, "(0, inf)",
                  "absolute tolerance of the test that switches from Adam to SGD, "
                  "instead of relative; the paper's is 1e-9"),
     TALLY_OPTION(REAL, swats, relative, "0.1", "(0, inf)",
                  "tolerance of that test as a share of the learning rate found"),
-    TALLY_END};
+    TALLY_END,
+};
 
 enum { MEAN, SQUARE, RATE, SGD, BLOCK = 256 };
 
@@ -105,12 +105,10 @@ static double move_as_adam(tally_rule *r, const tally_step *t, const tally_real 
                  groups = tally_sum_blocks(blocks, BLOCK);
     double sizes[TALLY_SUM_BLOCKS_MOST], slopes[TALLY_SUM_BLOCKS_MOST];
     double number = (double)t->number, size = 0, slope = 0;
-    double root = sqrt(1 - tally_math_pow(o->beta2, number));
+    double root = sqrt(1 - tally_math_pow(o->adam.beta2, number));
     /* The bias correction of v is part of the learning rate. */
     const tally_two_moments_weights a = tally_two_moments_weights_of(
-        &(tally_two_moments){
-            .beta1 = o->beta1, .beta2 = o->beta2, .epsilon = o->epsilon},
-        &(tally_step){.number = t->number, .rate = t->rate * root});
+        &o->adam, &(tally_step){.number = t->number, .rate = t->rate * root});
 
     tally_share_range(groups, r->layout->length / groups, move_groups,
                       &(adam_job){r, a, g, w, blocks, groups, sizes, slopes});
@@ -126,13 +124,13 @@ static void consider_switch(tally_rule *r, const tally_step *t, double rate)
     const swats *o = r->options;
     double *mean = r->state.at[RATE], *sgd = r->state.at[SGD];
 
-    *mean = o->beta2 * *mean + (1 - o->beta2) * rate;
-    double corrected = *mean / (1 - tally_math_pow(o->beta2, (double)t->number));
+    *mean = o->adam.beta2 * *mean + (1 - o->adam.beta2) * rate;
+    double corrected = *mean / (1 - tally_math_pow(o->adam.beta2, (double)t->number));
     const bool is_relative = isnan(o->close);
     const double tolerance = is_relative ? o->relative * corrected : o->close;
 
     /* A relative test waits for the momentum to build up, during which c drifts. */
-    if ((double)t->number < (is_relative ? 2 / (1 - o->beta1) : 2)) return;
+    if ((double)t->number < (is_relative ? 2 / (1 - o->adam.beta1) : 2)) return;
     if (!(fabs(corrected - rate) < tolerance) || corrected <= 0) return;
     *sgd = corrected / t->rate;
     memset(r->state.at[MEAN], 0, r->state.bytes[MEAN]);
@@ -144,8 +142,8 @@ static tally_status move_as_sgd(tally_rule *r, const tally_step *t, tally_span s
     const tally_real *restrict g = agreed.values;
     const swats *o = r->options;
     const double times = *(const double *)r->state.at[SGD];
-    const tally_real beta = (tally_real)o->beta1;
-    const tally_real step = (tally_real)((1 - o->beta1) * times * t->rate);
+    const tally_real beta = (tally_real)o->adam.beta1;
+    const tally_real step = (tally_real)((1 - o->adam.beta1) * times * t->rate);
     tally_real *restrict m = r->state.at[MEAN];
 
     for (size_t i = s.first; i < s.first + s.count; i++) {

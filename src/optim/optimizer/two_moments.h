@@ -15,6 +15,15 @@ typedef struct tally_two_moments {
     char *output;
 } tally_two_moments;
 
+/* For an options struct that begins with a tally_two_moments. */
+#define TALLY_BETA_OPTIONS                                                             \
+    TALLY_OPTION(REAL, tally_two_moments, beta1, "0.9", "[0, 1)",                      \
+                 "decay rate of the first moment"),                                    \
+        TALLY_OPTION(REAL, tally_two_moments, beta2, "0.999", "[0, 1)",                \
+                     "decay rate of the second moment")
+#define TALLY_EPSILON_OPTION                                                           \
+    TALLY_OPTION(REAL, tally_two_moments, epsilon, "1e-8", "(0, inf)",                 \
+                 "added to the denominator for numerical stability")
 #define TALLY_NU_OPTION                                                                \
     TALLY_OPTION(REAL, tally_two_moments, nu, NULL, "(0, 1]",                          \
                  "weight of the first moment in the update, as in QHAdam; the "        \
