@@ -30,37 +30,24 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-typedef struct weights {
-    tally_real rate, keep, rest, epsilon;
-} weights;
-
-static void move(const tally_stretch *p, weights a, const tally_real *restrict g,
-                 tally_real *const *vu, tally_real *restrict w)
-{
-    tally_real *restrict v = vu[0], *restrict u = vu[1];
-
-    for (size_t i = p->first; i < p->end; i++) {
-        tally_real slope = g[i] + p->l2 * w[i];
-
-        v[i] = a.keep * v[i] + a.rest * slope * slope;
-        tally_real d = sqrt(u[i] + a.epsilon) / sqrt(v[i] + a.epsilon) * slope;
-        u[i] = a.keep * u[i] + a.rest * d * d;
-        w[i] -= p->shrink * w[i] + a.rate * d;
-    }
-}
-
 static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
-                          tally_real *w, tally_view agreed)
+                          tally_real *restrict w, tally_view agreed)
 {
     const adadelta *o = r->options;
+    const tally_real keep = (tally_real)o->rho, rest = (tally_real)(1 - o->rho);
+    const tally_real rate = (tally_real)t->rate, epsilon = (tally_real)o->epsilon;
+    tally_real *v = r->state.at[0], *u = r->state.at[1];
     tally_stretches all = tally_stretches_of(r->layout, s, o->l2, t->rate * o->decay);
-    tally_real *const vu[] = {r->state.at[0], r->state.at[1]};
-    weights a = {(tally_real)t->rate, (tally_real)o->rho, (tally_real)(1 - o->rho),
-                 (tally_real)o->epsilon};
-    tally_stretch p;
 
-    while (tally_stretches_next(&all, &p))
-        move(&p, a, agreed.values, vu, w);
+    for (tally_stretch p; tally_stretches_next(&all, &p);)
+        for (size_t i = p.first; i < p.end; i++) {
+            tally_real slope = agreed.values[i] + p.l2 * w[i];
+
+            v[i] = keep * v[i] + rest * slope * slope;
+            tally_real d = sqrt(u[i] + epsilon) / sqrt(v[i] + epsilon) * slope;
+            u[i] = keep * u[i] + rest * d * d;
+            w[i] -= p.shrink * w[i] + rate * d;
+        }
     return TALLY_OK;
 }
 

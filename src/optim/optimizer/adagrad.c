@@ -40,32 +40,23 @@ static tally_status open(tally_rule *r)
     return TALLY_OK;
 }
 
-typedef struct weights {
-    tally_real step, epsilon;
-} weights;
-
-static void move(const tally_stretch *p, weights a, const tally_real *restrict g,
-                 tally_real *restrict v, tally_real *restrict w)
-{
-    for (size_t i = p->first; i < p->end; i++) {
-        tally_real slope = g[i] + p->l2 * w[i];
-
-        v[i] += slope * slope;
-        w[i] -= p->shrink * w[i] + a.step * slope / (sqrt(v[i]) + a.epsilon);
-    }
-}
-
 static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
-                          tally_real *w, tally_view agreed)
+                          tally_real *restrict w, tally_view agreed)
 {
     const adagrad *o = r->options;
+    const double slower = 1 + (double)(t->number - 1) * o->rate_decay;
+    const tally_real step = (tally_real)(t->rate / slower),
+                     epsilon = (tally_real)o->epsilon;
+    tally_real *v = r->state.at[0];
     tally_stretches all = tally_stretches_of(r->layout, s, o->l2, t->rate * o->decay);
-    double slower = 1 + (double)(t->number - 1) * o->rate_decay;
-    weights a = {(tally_real)(t->rate / slower), (tally_real)o->epsilon};
-    tally_stretch p;
 
-    while (tally_stretches_next(&all, &p))
-        move(&p, a, agreed.values, r->state.at[0], w);
+    for (tally_stretch p; tally_stretches_next(&all, &p);)
+        for (size_t i = p.first; i < p.end; i++) {
+            tally_real slope = agreed.values[i] + p.l2 * w[i];
+
+            v[i] += slope * slope;
+            w[i] -= p.shrink * w[i] + step * slope / (sqrt(v[i]) + epsilon);
+        }
     return TALLY_OK;
 }
 

@@ -27,33 +27,23 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-static void move(const tally_stretch *p, tally_two_moments_weights a,
-                 const tally_real *restrict g, tally_real *const *mu,
-                 tally_real *restrict w)
-{
-    tally_real *restrict m = mu[0], *restrict u = mu[1];
-
-    for (size_t i = p->first; i < p->end; i++) {
-        tally_real slope = g[i] + p->l2 * w[i];
-        tally_real now = fabs(slope) + a.epsilon, faded = a.beta2 * u[i];
-
-        m[i] = a.beta1 * m[i] + a.rest1 * slope;
-        u[i] = faded > now ? faded : now;
-        w[i] -= p->shrink * w[i] + a.step * m[i] / u[i];
-    }
-}
-
 static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
-                          tally_real *w, tally_view agreed)
+                          tally_real *restrict w, tally_view agreed)
 {
     const tally_two_moments *o = r->options;
+    const tally_two_moments_weights a = tally_two_moments_weights_of(o, t);
+    tally_real *m = r->state.at[0], *u = r->state.at[1];
     tally_stretches all = tally_stretches_of(r->layout, s, o->l2, t->rate * o->decay);
-    tally_real *const mu[] = {r->state.at[0], r->state.at[1]};
-    tally_two_moments_weights a = tally_two_moments_weights_of(o, t);
-    tally_stretch p;
 
-    while (tally_stretches_next(&all, &p))
-        move(&p, a, agreed.values, mu, w);
+    for (tally_stretch p; tally_stretches_next(&all, &p);)
+        for (size_t i = p.first; i < p.end; i++) {
+            tally_real slope = agreed.values[i] + p.l2 * w[i];
+            tally_real now = fabs(slope) + a.epsilon, faded = a.beta2 * u[i];
+
+            m[i] = a.beta1 * m[i] + a.rest1 * slope;
+            u[i] = faded > now ? faded : now;
+            w[i] -= p.shrink * w[i] + a.step * m[i] / u[i];
+        }
     return TALLY_OK;
 }
 

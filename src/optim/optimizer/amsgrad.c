@@ -25,33 +25,23 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-static void move(const tally_stretch *p, tally_two_moments_weights a,
-                 const tally_real *restrict g, tally_real *const *mvh,
-                 tally_real *restrict w)
-{
-    tally_real *restrict m = mvh[0], *restrict v = mvh[1], *restrict h = mvh[2];
-
-    for (size_t i = p->first; i < p->end; i++) {
-        tally_real slope = g[i] + p->l2 * w[i];
-
-        m[i] = a.beta1 * m[i] + a.rest1 * slope;
-        v[i] = a.beta2 * v[i] + a.rest2 * slope * slope;
-        h[i] = h[i] > v[i] ? h[i] : v[i];
-        w[i] -= p->shrink * w[i] + a.step * m[i] / (sqrt(h[i]) * a.root + a.epsilon);
-    }
-}
-
 static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
-                          tally_real *w, tally_view agreed)
+                          tally_real *restrict w, tally_view agreed)
 {
     const tally_two_moments *o = r->options;
+    const tally_two_moments_weights a = tally_two_moments_weights_of(o, t);
+    tally_real *m = r->state.at[0], *v = r->state.at[1], *h = r->state.at[2];
     tally_stretches all = tally_stretches_of(r->layout, s, o->l2, t->rate * o->decay);
-    tally_real *const mvh[] = {r->state.at[0], r->state.at[1], r->state.at[2]};
-    tally_two_moments_weights a = tally_two_moments_weights_of(o, t);
-    tally_stretch p;
 
-    while (tally_stretches_next(&all, &p))
-        move(&p, a, agreed.values, mvh, w);
+    for (tally_stretch p; tally_stretches_next(&all, &p);)
+        for (size_t i = p.first; i < p.end; i++) {
+            tally_real slope = agreed.values[i] + p.l2 * w[i];
+
+            m[i] = a.beta1 * m[i] + a.rest1 * slope;
+            v[i] = a.beta2 * v[i] + a.rest2 * slope * slope;
+            h[i] = h[i] > v[i] ? h[i] : v[i];
+            w[i] -= p.shrink * w[i] + a.step * m[i] / (sqrt(h[i]) * a.root + a.epsilon);
+        }
     return TALLY_OK;
 }
 

@@ -25,33 +25,21 @@ static const tally_option options[] = {
     TALLY_OPTION(REAL, lion, decay, "0", "[0, inf)", "decoupled weight decay"),
     TALLY_END};
 
-typedef struct coefficients {
-    tally_real old1, new1, old2, new2, rate;
-} coefficients;
-
-static void move(const tally_stretch *p, coefficients a, const tally_real *restrict g,
-                 tally_real *restrict m, tally_real *restrict w)
-{
-    for (size_t i = p->first; i < p->end; i++) {
-        tally_real sign = tally_sign(a.old1 * m[i] + a.new1 * g[i]);
-
-        w[i] -= p->shrink * w[i] + a.rate * sign;
-        m[i] = a.old2 * m[i] + a.new2 * g[i];
-    }
-}
-
 static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
-                          tally_real *w, tally_view agreed)
+                          tally_real *restrict w, tally_view agreed)
 {
     const lion *o = r->options;
+    const tally_real old1 = (tally_real)o->beta1, new1 = (tally_real)(1 - o->beta1);
+    const tally_real old2 = (tally_real)o->beta2, new2 = (tally_real)(1 - o->beta2);
+    const tally_real rate = (tally_real)t->rate, *g = agreed.values;
+    tally_real *m = r->state.at[0];
     tally_stretches all = tally_stretches_of(r->layout, s, 0, t->rate * o->decay);
-    coefficients a = {(tally_real)o->beta1, (tally_real)(1 - o->beta1),
-                      (tally_real)o->beta2, (tally_real)(1 - o->beta2),
-                      (tally_real)t->rate};
-    tally_stretch p;
 
-    while (tally_stretches_next(&all, &p))
-        move(&p, a, agreed.values, r->state.at[0], w);
+    for (tally_stretch p; tally_stretches_next(&all, &p);)
+        for (size_t i = p.first; i < p.end; i++) {
+            w[i] -= p.shrink * w[i] + rate * tally_sign(old1 * m[i] + new1 * g[i]);
+            m[i] = old2 * m[i] + new2 * g[i];
+        }
     return TALLY_OK;
 }
 

@@ -60,66 +60,53 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-/* scale: what the correction of u does to its power. */
-typedef struct weights {
-    tally_real keep1, gain1, keep2, gain2, step, scale, power, epsilon;
-    bool greatest;
-} weights;
-
-static weights weights_of(const moments *o, const tally_step *t)
+/* is_root is a constant, because GCC vectorizes no loop that may call pow. */
+static inline __attribute__((always_inline)) void move(tally_rule *r,
+                                                       const tally_step *t,
+                                                       tally_span s, bool is_root,
+                                                       const tally_real *restrict g,
+                                                       tally_real *restrict w)
 {
+    const moments *o = r->options;
     double number = (double)t->number, first = 1, second = 1;
 
     if (o->corrected && o->mean == EMA) first = 1 - tally_math_pow(o->beta1, number);
     if (o->corrected && o->square == EMA) second = 1 - tally_math_pow(o->beta2, number);
-    return (weights){
-        .keep1 = (tally_real)o->beta1,
-        .gain1 = o->mean == SUM ? 1 : (tally_real)(1 - o->beta1),
-        .keep2 = o->square == SUM ? 1 : (tally_real)o->beta2,
-        .gain2 = o->square == SUM ? 1 : (tally_real)(1 - o->beta2),
-        .step = (tally_real)(t->rate / first),
-        .scale = (tally_real)(1 / tally_math_pow(second, o->power)),
-        .power = (tally_real)o->power,
-        .epsilon = (tally_real)o->epsilon,
-        .greatest = o->greatest,
-    };
-}
+    const tally_real keep1 = (tally_real)o->beta1;
+    const tally_real gain1 = o->mean == SUM ? 1 : (tally_real)(1 - o->beta1);
+    const tally_real keep2 = o->square == SUM ? 1 : (tally_real)o->beta2;
+    const tally_real gain2 = o->square == SUM ? 1 : (tally_real)(1 - o->beta2);
+    const tally_real step = (tally_real)(t->rate / first);
+    /* What the correction of u does to its power. */
+    const tally_real scale = (tally_real)(1 / tally_math_pow(second, o->power));
+    const tally_real power = (tally_real)o->power, epsilon = (tally_real)o->epsilon;
+    const bool greatest = o->greatest;
+    tally_real *m = r->state.at[0], *v = r->state.at[1], *u = r->state.at[2];
+    tally_stretches all = tally_stretches_of(r->layout, s, o->l2, t->rate * o->decay);
 
-/* is_root is a constant, because GCC vectorizes no loop that may call pow. */
-static inline void move(tally_stretch p, weights a, bool is_root,
-                        const tally_real *restrict g, tally_real *restrict m,
-                        tally_real *restrict v, tally_real *restrict u,
-                        tally_real *restrict w)
-{
-    for (size_t i = p.first; i < p.end; i++) {
-        tally_real slope = g[i] + p.l2 * w[i];
+    for (tally_stretch p; tally_stretches_next(&all, &p);)
+        for (size_t i = p.first; i < p.end; i++) {
+            tally_real slope = g[i] + p.l2 * w[i];
 
-        m[i] = a.keep1 * m[i] + a.gain1 * slope;
-        v[i] = a.keep2 * v[i] + a.gain2 * slope * slope;
-        tally_real square = v[i];
-        if (a.greatest) {
-            u[i] = u[i] > square ? u[i] : square;
-            square = u[i];
+            m[i] = keep1 * m[i] + gain1 * slope;
+            v[i] = keep2 * v[i] + gain2 * slope * slope;
+            tally_real square = v[i];
+            if (greatest) square = u[i] = u[i] > square ? u[i] : square;
+            tally_real size =
+                is_root ? sqrt(square) : tally_math_pow_real(square, power);
+            w[i] -= p.shrink * w[i] + step * m[i] / (size * scale + epsilon);
         }
-        tally_real size = is_root ? sqrt(square) : tally_math_pow_real(square, a.power);
-        w[i] -= p.shrink * w[i] + a.step * m[i] / (size * a.scale + a.epsilon);
-    }
 }
 
 static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
                           tally_real *w, tally_view agreed)
 {
     const moments *o = r->options;
-    tally_stretches all = tally_stretches_of(r->layout, s, o->l2, t->rate * o->decay);
-    tally_real *m = r->state.at[0], *v = r->state.at[1], *u = r->state.at[2];
-    weights a = weights_of(o, t);
-    tally_stretch p;
 
-    while (tally_stretches_next(&all, &p))
-        if (o->power > 0.5 - 1e-9 && o->power < 0.5 + 1e-9)
-            move(p, a, true, agreed.values, m, v, u, w);
-        else
-            move(p, a, false, agreed.values, m, v, u, w);
+    if (o->power > 0.5 - 1e-9 && o->power < 0.5 + 1e-9)
+        move(r, t, s, true, agreed.values, w);
+    else
+        move(r, t, s, false, agreed.values, w);
     return TALLY_OK;
 }
 

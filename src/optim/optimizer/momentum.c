@@ -62,46 +62,32 @@ static weights weights_of(const momentum *o, const tally_step *t)
     return (weights){beta, t->number == 1 ? 1 : (tally_real)(1 - o->damp), rate};
 }
 
-static void move(const tally_stretch *p, weights a, const tally_real *restrict g,
-                 tally_real *restrict m, tally_real *restrict w)
-{
-    for (size_t i = p->first; i < p->end; i++) {
-        m[i] = a.keep * m[i] + a.gain * (g[i] + p->l2 * w[i]);
-        w[i] -= p->shrink * w[i] + a.step * m[i];
-    }
-}
-
-/* The weights themselves are remembered: m holds those of the step before. */
-static void roll(const tally_stretch *p, weights a, const tally_real *restrict g,
-                 tally_real *restrict m, tally_real *restrict w)
-{
-    for (size_t i = p->first; i < p->end; i++) {
-        tally_real old = w[i];
-
-        w[i] = old - p->shrink * old - a.step * (g[i] + p->l2 * old) +
-               a.keep * (old - m[i]);
-        m[i] = old;
-    }
-}
-
 static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
-                          tally_real *w, tally_view agreed)
+                          tally_real *restrict w, tally_view agreed)
 {
     const momentum *o = r->options;
-    tally_stretches all = tally_stretches_of(r->layout, s, o->l2, t->rate * o->decay);
-    weights a = weights_of(o, t);
+    const weights a = weights_of(o, t);
+    const tally_real *g = agreed.values;
     tally_real *m = r->state.at[0];
+    tally_stretches all = tally_stretches_of(r->layout, s, o->l2, t->rate * o->decay);
     const unsigned mode = tally_subnormals_flush();
-    tally_stretch p;
 
     if (o->form == HEAVYBALL && t->number == 1)
         memcpy(m + s.first, w + s.first, s.count * sizeof *m);
-    while (tally_stretches_next(&all, &p)) {
-        if (o->form == HEAVYBALL)
-            roll(&p, a, agreed.values, m, w);
+    for (tally_stretch p; tally_stretches_next(&all, &p);)
+        if (o->form == HEAVYBALL) /* m holds the weights of the step before */
+            for (size_t i = p.first; i < p.end; i++) {
+                tally_real old = w[i];
+
+                w[i] = old - p.shrink * old - a.step * (g[i] + p.l2 * old) +
+                       a.keep * (old - m[i]);
+                m[i] = old;
+            }
         else
-            move(&p, a, agreed.values, m, w);
-    }
+            for (size_t i = p.first; i < p.end; i++) {
+                m[i] = a.keep * m[i] + a.gain * (g[i] + p.l2 * w[i]);
+                w[i] -= p.shrink * w[i] + a.step * m[i];
+            }
     tally_subnormals_restore(mode);
     return TALLY_OK;
 }

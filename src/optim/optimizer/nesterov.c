@@ -92,27 +92,21 @@ static tally_status place(tally_rule *r, const tally_step *t, const tally_real *
     return TALLY_OK;
 }
 
-static void move(const tally_stretch *p, weights a, const tally_real *restrict g,
-                 tally_real *restrict m, tally_real *restrict w)
-{
-    for (size_t i = p->first; i < p->end; i++) {
-        tally_real slope = g[i] + p->l2 * (w[i] + a.ahead * m[i]);
-
-        m[i] = a.keep * m[i] + a.gain * slope;
-        w[i] -= p->shrink * w[i] + a.step * m[i] + a.lead * slope;
-    }
-}
-
 static tally_status apply_part(tally_rule *r, const tally_step *t, tally_span s,
-                               tally_real *w, tally_view agreed)
+                               tally_real *restrict w, tally_view agreed)
 {
     const nesterov *o = r->options;
+    const weights a = weights_of(r, t);
+    tally_real *m = r->state.at[0];
     tally_stretches all = tally_stretches_of(r->layout, s, o->l2, t->rate * o->decay);
-    weights a = weights_of(r, t);
-    tally_stretch p;
 
-    while (tally_stretches_next(&all, &p))
-        move(&p, a, agreed.values, r->state.at[0], w);
+    for (tally_stretch p; tally_stretches_next(&all, &p);)
+        for (size_t i = p.first; i < p.end; i++) {
+            tally_real slope = agreed.values[i] + p.l2 * (w[i] + a.ahead * m[i]);
+
+            m[i] = a.keep * m[i] + a.gain * slope;
+            w[i] -= p.shrink * w[i] + a.step * m[i] + a.lead * slope;
+        }
     return TALLY_OK;
 }
 

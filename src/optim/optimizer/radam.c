@@ -42,38 +42,29 @@ static double rectify(const tally_two_moments *o, const tally_step *t)
            sqrt(1 - power);
 }
 
-/* Unless `adapts`, v is gathered, but not used.  The condition does not depend on i: the
+/* Unless it is rectified, v is gathered, but not used.  The condition does not depend on i: the
  * compiler makes a loop for each case. */
-static void move(const tally_stretch *p, tally_two_moments_weights a, bool adapts,
-                 const tally_real *restrict g, tally_real *const *mv,
-                 tally_real *restrict w)
-{
-    tally_real *restrict m = mv[0], *restrict v = mv[1];
-
-    for (size_t i = p->first; i < p->end; i++) {
-        tally_real slope = g[i] + p->l2 * w[i];
-
-        m[i] = a.beta1 * m[i] + a.rest1 * slope;
-        v[i] = a.beta2 * v[i] + a.rest2 * slope * slope;
-        tally_real step = a.step * m[i];
-        if (adapts) step /= sqrt(v[i]) + a.epsilon;
-        w[i] -= p->shrink * w[i] + step;
-    }
-}
-
 static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
-                          tally_real *w, tally_view agreed)
+                          tally_real *restrict w, tally_view agreed)
 {
     const tally_two_moments *o = r->options;
+    const tally_two_moments_weights a = tally_two_moments_weights_of(o, t);
+    const double rectified = rectify(o, t);
+    const bool adapts = rectified > 0;
+    const tally_real rate = adapts ? a.step * (tally_real)rectified : a.step;
+    tally_real *m = r->state.at[0], *v = r->state.at[1];
     tally_stretches all = tally_stretches_of(r->layout, s, o->l2, t->rate * o->decay);
-    tally_real *const mv[] = {r->state.at[0], r->state.at[1]};
-    tally_two_moments_weights a = tally_two_moments_weights_of(o, t);
-    double rectified = rectify(o, t);
-    tally_stretch p;
 
-    if (rectified > 0) a.step *= (tally_real)rectified;
-    while (tally_stretches_next(&all, &p))
-        move(&p, a, rectified > 0, agreed.values, mv, w);
+    for (tally_stretch p; tally_stretches_next(&all, &p);)
+        for (size_t i = p.first; i < p.end; i++) {
+            tally_real slope = agreed.values[i] + p.l2 * w[i];
+
+            m[i] = a.beta1 * m[i] + a.rest1 * slope;
+            v[i] = a.beta2 * v[i] + a.rest2 * slope * slope;
+            tally_real step = rate * m[i];
+            if (adapts) step /= sqrt(v[i]) + a.epsilon;
+            w[i] -= p.shrink * w[i] + step;
+        }
     return TALLY_OK;
 }
 

@@ -41,72 +41,35 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-/* fade, gain: of v; keep, rest: of m; share: of m^2 taken off. */
-typedef struct weights {
-    tally_real rate, fade, gain, keep, rest, share, beta, epsilon;
-} weights;
-
-static weights weights_of(const rmsprop *o, const tally_step *t)
-{
-    bool square = o->start == SQUARE && t->number == 1;
-
-    return (weights){
-        .rate = (tally_real)t->rate,
-        .fade = square ? 0 : (tally_real)o->rho,
-        .gain = square ? 1 : (tally_real)(1 - o->rho),
-        .keep = (tally_real)o->rho,
-        .rest = (tally_real)(1 - o->rho),
-        .share = o->centred ? 1 : 0,
-        .beta = (tally_real)o->beta,
-        .epsilon = (tally_real)o->epsilon,
-    };
-}
-
-/* Neither centred nor with momentum: m and b are left alone. */
-static void move(const tally_stretch *p, weights a, const tally_real *restrict g,
-                 tally_real *restrict v, tally_real *restrict w)
-{
-    for (size_t i = p->first; i < p->end; i++) {
-        tally_real slope = g[i] + p->l2 * w[i];
-
-        v[i] = a.fade * v[i] + a.gain * slope * slope;
-        w[i] -= p->shrink * w[i] + a.rate * slope / (sqrt(v[i]) + a.epsilon);
-    }
-}
-
-static void move_with_all(const tally_stretch *p, weights a,
-                          const tally_real *restrict g, tally_real *const *vmb,
-                          tally_real *restrict w)
-{
-    tally_real *restrict v = vmb[0], *restrict m = vmb[1], *restrict b = vmb[2];
-
-    for (size_t i = p->first; i < p->end; i++) {
-        tally_real slope = g[i] + p->l2 * w[i];
-
-        v[i] = a.fade * v[i] + a.gain * slope * slope;
-        m[i] = a.keep * m[i] + a.rest * slope;
-        tally_real square = v[i] - a.share * m[i] * m[i];
-        square = square < 0 ? 0 : square;
-        b[i] = a.beta * b[i] + slope / (sqrt(square) + a.epsilon);
-        w[i] -= p->shrink * w[i] + a.rate * b[i];
-    }
-}
-
+/* Neither centred nor with momentum, it leaves m and b alone.  The compiler makes a loop for each case. */
 static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
-                          tally_real *w, tally_view agreed)
+                          tally_real *restrict w, tally_view agreed)
 {
     const rmsprop *o = r->options;
+    const bool starts = o->start == SQUARE && t->number == 1,
+               is_plain = !o->centred && !(o->beta > 0);
+    const tally_real keep = (tally_real)o->rho, rest = (tally_real)(1 - o->rho);
+    const tally_real fade = starts ? 0 : keep, gain = starts ? 1 : rest; /* of v */
+    const tally_real share = o->centred ? 1 : 0, beta = (tally_real)o->beta;
+    const tally_real rate = (tally_real)t->rate, epsilon = (tally_real)o->epsilon;
+    tally_real *v = r->state.at[0], *m = r->state.at[1], *b = r->state.at[2];
     tally_stretches all = tally_stretches_of(r->layout, s, o->l2, t->rate * o->decay);
-    tally_real *const vmb[] = {r->state.at[0], r->state.at[1], r->state.at[2]};
-    weights a = weights_of(o, t);
-    tally_stretch p;
 
-    while (tally_stretches_next(&all, &p)) {
-        if (o->centred || o->beta > 0)
-            move_with_all(&p, a, agreed.values, vmb, w);
-        else
-            move(&p, a, agreed.values, vmb[0], w);
-    }
+    for (tally_stretch p; tally_stretches_next(&all, &p);)
+        for (size_t i = p.first; i < p.end; i++) {
+            tally_real slope = agreed.values[i] + p.l2 * w[i];
+
+            v[i] = fade * v[i] + gain * slope * slope;
+            if (is_plain) {
+                w[i] -= p.shrink * w[i] + rate * slope / (sqrt(v[i]) + epsilon);
+                continue;
+            }
+            m[i] = keep * m[i] + rest * slope;
+            tally_real square = v[i] - share * m[i] * m[i];
+            square = square < 0 ? 0 : square;
+            b[i] = beta * b[i] + slope / (sqrt(square) + epsilon);
+            w[i] -= p.shrink * w[i] + rate * b[i];
+        }
     return TALLY_OK;
 }
 

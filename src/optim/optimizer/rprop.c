@@ -41,42 +41,28 @@ static tally_status open(tally_rule *r)
     return TALLY_OK;
 }
 
-typedef struct weights {
-    tally_real rate, grow, shrink, least, most;
-} weights;
-
-static weights weights_of(const rprop *o, const tally_step *t)
-{
-    return (weights){(tally_real)t->rate, (tally_real)o->grow, (tally_real)o->shrink,
-                     (tally_real)o->least, (tally_real)o->most};
-}
-
 /* turn: 1 where the sign is kept, -1 where it turns, 0 where there was or is none. */
-static void move(tally_span s, weights a, const tally_real *restrict g,
-                 tally_real *const *state, tally_real *restrict w)
+static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
+                          tally_real *restrict w, tally_view agreed)
 {
-    tally_real *restrict d = state[0], *restrict last = state[1];
+    const rprop *o = r->options;
+    const tally_real grow = (tally_real)o->grow, shrink = (tally_real)o->shrink;
+    const tally_real least = (tally_real)o->least, most = (tally_real)o->most;
+    const tally_real rate = (tally_real)t->rate;
+    tally_real *d = r->state.at[0], *last = r->state.at[1];
 
     for (size_t i = s.first; i < s.first + s.count; i++) {
-        tally_real sign = tally_sign(g[i]), turn = sign * last[i];
-        tally_real longer = turn > 0 ? a.grow : 1, shorter = turn < 0 ? a.shrink : 1;
+        tally_real sign = tally_sign(agreed.values[i]), turn = sign * last[i];
+        tally_real longer = turn > 0 ? grow : 1, shorter = turn < 0 ? shrink : 1;
         tally_real step = d[i] * longer * shorter;
 
-        step = step < a.least ? a.least : step;
-        step = step > a.most ? a.most : step;
+        step = step < least ? least : step;
+        step = step > most ? most : step;
         sign = turn < 0 ? 0 : sign;
         d[i] = step;
         last[i] = sign;
-        w[i] -= a.rate * step * sign;
+        w[i] -= rate * step * sign;
     }
-}
-
-static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
-                          tally_real *w, tally_view agreed)
-{
-    tally_real *const state[] = {r->state.at[0], r->state.at[1]};
-
-    move(s, weights_of(r->options, t), agreed.values, state, w);
     return TALLY_OK;
 }
 

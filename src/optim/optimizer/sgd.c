@@ -21,22 +21,16 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-static void move(const tally_stretch *p, tally_real rate, const tally_real *restrict g,
-                 tally_real *restrict w)
-{
-    for (size_t i = p->first; i < p->end; i++)
-        w[i] -= p->shrink * w[i] + rate * (g[i] + p->l2 * w[i]);
-}
-
 static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
-                          tally_real *w, tally_view agreed)
+                          tally_real *restrict w, tally_view agreed)
 {
     const sgd *o = r->options;
+    const tally_real rate = (tally_real)t->rate;
     tally_stretches all = tally_stretches_of(r->layout, s, o->l2, t->rate * o->decay);
-    tally_stretch p;
 
-    while (tally_stretches_next(&all, &p))
-        move(&p, (tally_real)t->rate, agreed.values, w);
+    for (tally_stretch p; tally_stretches_next(&all, &p);)
+        for (size_t i = p.first; i < p.end; i++)
+            w[i] -= p.shrink * w[i] + rate * (agreed.values[i] + p.l2 * w[i]);
     return TALLY_OK;
 }
 
