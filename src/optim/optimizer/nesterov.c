@@ -63,11 +63,6 @@ static tally_status open(tally_rule *r)
     return r->inner ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for optimizer nesterov");
 }
 
-static void close(tally_rule *r)
-{
-    free(r->inner);
-}
-
 /* g at w + ahead m,  m <- keep m + gain g,  w <- w - step m - lead g: every form. */
 typedef struct weights {
     tally_real ahead, keep, gain, step, lead;
@@ -129,18 +124,13 @@ static void shifted(tally_rule *r, const tally_real *restrict shift)
         m[i] += shift[i];
 }
 
-static const tally_slot slots[] = {
-    {"m", TALLY_SHARED, TALLY_EACH_WEIGHT},
-    TALLY_END
-};
-
 const tally_rule_ops tally_rule_nesterov = {
     .about = {.name = "nesterov",
               .brief = "SGD with Nesterov momentum, in four formulations",
               .paper = "Nesterov 1983; Sutskever et al. 2013",
               .options = options,
               .options_size = sizeof(nesterov),
-              .slots = slots,
+              .slots = tally_momentum_slots,
               .brings = "provides derived_rate gradient_steps momentum_sgd\n"
                         "if !form=ema provides summed_momentum\n"
                         "defines method form\n"
@@ -149,6 +139,6 @@ const tally_rule_ops tally_rule_nesterov = {
     .open = open,
     .place = place,
     .apply = apply,
-    .close = close,
+    .close = tally_rule_free_inner,
     .shifted = shifted,
 };
