@@ -9,6 +9,7 @@
 
 #include "base/status.h"
 #include "train/admm/admm.h"
+#include "train/trainer.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -67,18 +68,6 @@ void admm_close_reports(admm_reports *r)
     *r = (admm_reports){0};
 }
 
-static tally_status not_finite(uint64_t iteration, size_t layer)
-{
-    char sentence[256];
-
-    snprintf(
-        sentence, sizeof sentence,
-        "iteration %llu: the variables of layer %zu are not finite; try another nu "
-        "or rho, or --trainer.variant spec",
-        (unsigned long long)iteration + 1, layer);
-    return tally_error_adopt(TALLY_FAIL(DIVERGED, "%s", sentence), sentence);
-}
-
 static tally_status read_reports(const admm_reports *r, const admm *a, admm_verdict *v)
 {
     const admm_record *sum = r->all.sum;
@@ -88,7 +77,11 @@ static tally_status read_reports(const admm_reports *r, const admm *a, admm_verd
         admm_terms t = sum->terms[a->chain[i]->index - 1];
         double share = a->method->lagrangian(a, &t);
 
-        if (!isfinite(share)) return not_finite(r->iteration, a->chain[i]->index);
+        if (!isfinite(share))
+            return TRAINER_DIVERGED(
+                "iteration %llu: the variables of layer %zu are not finite; try another nu "
+                "or rho, or --trainer.variant spec",
+                (unsigned long long)r->iteration + 1, a->chain[i]->index);
         v->lagrangian += share;
         v->size += fabs(share) + 2 * fabs(t.dual);
         v->objective += a->method->objective(a, &t);
@@ -104,14 +97,12 @@ static tally_status check_descent(admm *a, const admm_verdict *v)
     double before = a->scalars->lagrangian;
     double room = sizeof(tally_real) == sizeof(double) ? 1e-11 : 2e-5;
     bool rose = v->lagrangian > before + room * (fabs(before) + v->size);
-    char sentence[256];
 
     a->scalars->lagrangian = v->lagrangian;
     if (!a->o->check || !a->method->descends(a) || !rose) return TALLY_OK;
-    snprintf(sentence, sizeof sentence,
-             "check: iteration %llu: the Lagrangian rose from %.9g to %.9g",
-             (unsigned long long)a->iteration + 1, before, v->lagrangian);
-    return tally_error_adopt(TALLY_FAIL(DIVERGED, "%s", sentence), sentence);
+    return TRAINER_DIVERGED(
+        "check: iteration %llu: the Lagrangian rose from %.9g to %.9g",
+        (unsigned long long)a->iteration + 1, before, v->lagrangian);
 }
 
 tally_status admm_send_report(admm_reports *r, admm *a, bool stop)

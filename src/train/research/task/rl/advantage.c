@@ -15,6 +15,7 @@
 #include "base/status.h"
 #include "kernels/linalg/symmetric.h"
 #include "train/research/task/rl/policy.h"
+#include "train/trainer.h"
 
 #include <string.h>
 
@@ -132,18 +133,6 @@ static void compare(const policy *p, size_t player, size_t n, const double *b,
     }
 }
 
-/* All ranks have the same sums, and find the same. */
-static tally_status explain_failure(size_t player)
-{
-    tally_status status =
-        TALLY_FAIL(DIVERGED,
-                   "the observations or rewards of player %zu have diverged: lower "
-                   "--trainer.rate or --trainer.delta",
-                   player + 1);
-
-    return tally_error_adopt(status, tally_error_sentence());
-}
-
 tally_status policy_advantages(policy *p)
 {
     for (size_t player = 0; player < p->environment.players; player++) {
@@ -156,7 +145,10 @@ tally_status policy_advantages(policy *p)
         for (size_t i = 0; i < n; i++)
             normal[i * n + i] += 1e-6 * p->all_rows;
         if (tally_cholesky(n, normal, &definite) || !definite)
-            return explain_failure(player);
+            return TRAINER_DIVERGED(
+                "the observations or rewards of player %zu have diverged: lower "
+                "--trainer.rate or --trainer.delta",
+                player + 1);
         tally_solve_lower(n, normal, false, b);
         tally_solve_lower(n, normal, true, b);
         compare(p, player, n, b, x);

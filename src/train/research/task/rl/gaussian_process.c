@@ -15,6 +15,7 @@
 #include "base/status.h"
 #include "kernels/linalg/symmetric.h"
 #include "optim/scalar_adam.h"
+#include "train/trainer.h"
 
 #include <string.h>
 
@@ -119,8 +120,6 @@ static tally_status gather(policy *p, policy_process *gp, const double *advantag
 static tally_status condition(policy_process *gp, double rows, size_t n,
                               double *by_log_noise)
 {
-    static const char diverged[] =
-        "the Gaussian process has diverged: lower --trainer.rate or --trainer.delta";
     double *b = gp->inverse, *right = b + n * n, log_determinant = 0, trace = 0;
     const double square = right[n] > 0 ? rows : 0; /* |y|^2 */
     bool definite;
@@ -131,7 +130,8 @@ static tally_status condition(policy_process *gp, double rows, size_t n,
         gp->mean[i] = right[i] /= gp->scale;
     }
     if (tally_cholesky(n, b, &definite) || !definite)
-        return tally_error_adopt(TALLY_FAIL(DIVERGED, "%s", diverged), diverged);
+        return TRAINER_DIVERGED(
+            "the Gaussian process has diverged: lower --trainer.rate or --trainer.delta");
     tally_solve_lower(n, b, false, gp->mean);
     tally_solve_lower(n, b, true, gp->mean);
     for (size_t i = 0; i < n; i++)

@@ -289,19 +289,6 @@ static tally_status tell(tally_run *run, const policy *p)
     return run->metric(run, "policy/kl", p->divergence);
 }
 
-/* All ranks have the same weights, and find the same. */
-static tally_status check_finite(const tally_run *run)
-{
-    char message[256];
-
-    if (tally_all_finite(run->w, run->net.layout.length)) return TALLY_OK;
-    snprintf(message, sizeof message,
-             "step %llu: weights are no longer finite: lower --trainer.rate or "
-             "--trainer.delta",
-             (unsigned long long)run->step + 1);
-    return tally_error_adopt(TALLY_FAIL(DIVERGED, "%s", message), message);
-}
-
 static tally_status take_step(policy *p, tally_run *run, trainer_pace *pace)
 {
     double begin = tally_now(run->comm), before = p->exchanging;
@@ -314,7 +301,11 @@ static tally_status take_step(policy *p, tally_run *run, trainer_pace *pace)
     TALLY_TRY(sum_up(p, &stop));
     TALLY_TRY(policy_advantages(p));
     TALLY_TRY(p->solver->step(p));
-    TALLY_TRY(check_finite(run));
+    if (!tally_all_finite(p->w, p->length))
+        return TRAINER_DIVERGED(
+            "step %llu: weights are no longer finite: lower --trainer.rate or "
+            "--trainer.delta",
+            (unsigned long long)run->step + 1);
     for (size_t i = 0; i < TALLY_PLAYERS_MOST; i++) {
         tally_spend(run->comm, p->net[i].flops / p->o.flops);
         p->net[i].flops = 0;
