@@ -5,14 +5,14 @@
 
 #include "tally/run.h"
 
+enum { PACE_TIMES_KEPT = 4096 };
+
+/* Starts as {0}. */
 typedef struct trainer_pace {
-    double *times;  /* owned: the last steps, seconds */
-    uint64_t taken; /* steps of this session */
+    double times[PACE_TIMES_KEPT]; /* the last steps, seconds */
+    uint64_t taken;                /* steps of this session */
     double seconds;
 } trainer_pace;
-
-tally_status trainer_pace_open(trainer_pace *p);
-void trainer_pace_close(trainer_pace *p);
 
 void trainer_pace_add(trainer_pace *p, double seconds);
 

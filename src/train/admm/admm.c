@@ -256,7 +256,6 @@ static tally_status open(tally_run *run)
     TALLY_TRY(open_solver(l, run));
     TALLY_TRY(check_start(l, run));
     TALLY_TRY(open_model(l, run));
-    TALLY_TRY(trainer_pace_open(&l->pace));
     l->after_step = run->after_step;
     run->snapshot = admm_snapshot;
     run->score = admm_score;
@@ -288,7 +287,6 @@ static void close(tally_run *run)
     stage_model_close(&l->model);
     admm_close_team(&l->a);
     admm_close(&l->a);
-    trainer_pace_close(&l->pace);
     free(l);
     run->held = NULL;
 }

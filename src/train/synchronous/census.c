@@ -9,19 +9,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-tally_status census_open(census *c, int ranks)
+tally_status census_open(census *c, int ranks, tally_arena *memory)
 {
-    *c = (census){.told = calloc((size_t)ranks, sizeof *c->told)};
-    if (!c->told)
-        return TALLY_FAIL(MEMORY, "no memory for the non-finite check of %d ranks",
-                          ranks);
-    return TALLY_OK;
-}
-
-void census_close(census *c)
-{
-    free(c->told);
-    *c = (census){0};
+    *c = (census){tally_arena_allocate(memory, (size_t)ranks, sizeof *c->told)};
+    return tally_arena_check(memory, "the non-finite check of %d ranks", ranks);
 }
 
 static uint64_t bit_of(size_t tensor)

@@ -8,18 +8,18 @@
 #ifndef TALLY_TRAINER_CENSUS_H
 #define TALLY_TRAINER_CENSUS_H
 
+#include "base/allocation.h"
 #include "train/synchronous/report.h"
 
 enum { CENSUS_TENSORS = 64 }; /* told apart; the last bit: that one or a later one */
 
 /* What one rank knows of all. */
 typedef struct census {
-    uint64_t *told;       /* owned: of each rank, the tensors that were told of */
+    uint64_t *told;       /* of each rank, the tensors that were told of */
     const int *job_ranks; /* see tally_job_ranks */
 } census;
 
-tally_status census_open(census *c, int ranks);
-void census_close(census *c);
+tally_status census_open(census *c, int ranks, tally_arena *memory);
 
 /* Adds what is not finite in v over s; v: a whole vector. */
 void census_add(step_report *mine, const tally_layout *layout, tally_span s,

@@ -25,27 +25,15 @@ enum { STEPS_LEAST = 20, MAX_WARNINGS = 4 };
 
 static const double factor_least = 1.5, share_least = 0.1, starved_least = 0.2;
 
-tally_status trainer_straggler_open(trainer_straggler *s, int size, double window)
+tally_status trainer_straggler_open(trainer_straggler *s, int size, double window,
+                                    tally_arena *memory)
 {
-    size_t count = (size_t)size;
-
-    *s = (trainer_straggler){.size = size,
-                             .window = window,
-                             .computed = calloc(count, sizeof *s->computed),
-                             .starved = calloc(count, sizeof *s->starved),
-                             .sorted = calloc(count, sizeof *s->sorted),
-                             .told = calloc(count, sizeof *s->told)};
-    if (s->computed && s->starved && s->sorted && s->told) return TALLY_OK;
-    return TALLY_FAIL(MEMORY, "no memory to compare %d ranks", size);
-}
-
-void trainer_straggler_close(trainer_straggler *s)
-{
-    free(s->computed);
-    free(s->starved);
-    free(s->sorted);
-    free(s->told);
-    *s = (trainer_straggler){0};
+    *s = (trainer_straggler){.size = size, .window = window};
+    s->computed = tally_arena_allocate(memory, (size_t)size, sizeof *s->computed);
+    s->starved = tally_arena_allocate(memory, (size_t)size, sizeof *s->starved);
+    s->sorted = tally_arena_allocate(memory, (size_t)size, sizeof *s->sorted);
+    s->told = tally_arena_allocate(memory, (size_t)size, sizeof *s->told);
+    return tally_arena_check(memory, "the times of %d ranks", size);
 }
 
 /* What a rank's gradients would take on a processor of its own. */
@@ -88,12 +76,6 @@ static int find_slowest(const trainer_straggler *s)
             (slowest < 0 || s->computed[r] > s->computed[slowest]))
             slowest = r;
     return slowest;
-}
-
-static void end_window(trainer_straggler *s)
-{
-    s->seconds = 0;
-    s->steps = 0;
 }
 
 const char *trainer_straggler_cause(double computed, double starved, double others,
@@ -152,6 +134,7 @@ int trainer_straggler_add(trainer_straggler *s, const compute_time *all, double 
     } else {
         slowest = -1;
     }
-    end_window(s);
+    s->seconds = 0;
+    s->steps = 0;
     return slowest;
 }

@@ -5,6 +5,8 @@
 
 #include "tally/run.h"
 
+#include "base/allocation.h"
+
 /* Of one rank in one window. */
 typedef struct compute_time {
     float computed; /* seconds of its gradients */
@@ -13,10 +15,10 @@ typedef struct compute_time {
 
 typedef struct trainer_straggler {
     int size;
-    double *computed; /* owned: seconds of each rank's gradients in this window */
-    double *starved;  /* owned: of them without a processor */
-    double *sorted;   /* owned: room */
-    bool *told;       /* owned: of that rank already */
+    double *computed; /* seconds of each rank's gradients in this window */
+    double *starved;  /* of them without a processor */
+    double *sorted;   /* room */
+    bool *told;       /* of that rank already */
     double window;    /* seconds that one lasts at least */
     double seconds;   /* of steps in this one */
     uint64_t steps;
@@ -27,8 +29,8 @@ typedef struct trainer_straggler {
 } trainer_straggler;
 
 /* window: seconds over which ranks are compared, at least. */
-tally_status trainer_straggler_open(trainer_straggler *s, int size, double window);
-void trainer_straggler_close(trainer_straggler *s);
+tally_status trainer_straggler_open(trainer_straggler *s, int size, double window,
+                                    tally_arena *memory);
 
 /* Whether the window should end with the step after the current one. */
 bool trainer_straggler_wants_times(const trainer_straggler *s);

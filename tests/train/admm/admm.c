@@ -399,11 +399,9 @@ Test(pace, the_median_is_of_the_steps)
     trainer_pace p = {0};
     tally_result result = {0};
 
-    expect_ok(trainer_pace_open(&p));
     for (int i = 0; i < 5; i++)
         trainer_pace_add(&p, (double[]){5, 1, 9, 2, 3}[i]);
     trainer_pace_tell(&p, &result);
     cr_assert(eq(dbl, result.seconds, 20));
     cr_assert(eq(dbl, result.step_median_seconds, 3));
-    trainer_pace_close(&p);
 }

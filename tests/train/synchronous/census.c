@@ -51,7 +51,8 @@ Test(census, tells_of_each_tensor_of_a_rank_once)
     char sentence[256];
     census c;
 
-    expect_ok(census_open(&c, 3));
+    tally_arena memory = {0};
+    expect_ok(census_open(&c, 3, &memory));
     census_read(&c, all, 3, 7, &layout, sentence, sizeof sentence);
     cr_assert(eq(str, sentence, "not finite in step 7: rank 1, 5 values (a, c)"));
     census_read(&c, all, 3, 8, &layout, sentence, sizeof sentence);
@@ -63,6 +64,6 @@ Test(census, tells_of_each_tensor_of_a_rank_once)
                  "not finite in step 9: rank 1, 5 values (b); rank 2, 1 value (b)"));
     cr_assert(not(census_is_new(&c, &all[2], 2)));
     cr_assert(census_is_new(&c, &all[2], 0));
-    census_close(&c);
+    tally_arena_free(&memory);
     tally_layout_close(&layout);
 }

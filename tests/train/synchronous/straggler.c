@@ -34,7 +34,8 @@ static int steps_until(const float *computed, const float *starved, int size, in
     char sentence[512] = "";
     int found = -1, steps = 0;
 
-    expect_ok(trainer_straggler_open(&s, size, 5));
+    tally_arena memory = {0};
+    expect_ok(trainer_straggler_open(&s, size, 5, &memory));
     for (int r = 0; r < size; r++) {
         all[r].computed = WINDOW * computed[r];
         all[r].starved = starved ? WINDOW * starved[r] : 0;
@@ -44,7 +45,7 @@ static int steps_until(const float *computed, const float *starved, int size, in
         found = trainer_straggler_add(&s, times_if_due(&s, all, &is_due), 1, host_of,
                                       hosts, sentence, sizeof sentence);
     }
-    trainer_straggler_close(&s);
+    tally_arena_free(&memory);
     cr_assert(eq(int, found, rank));
     cr_assert(eq(str, sentence, (char *)words));
     return found < 0 ? -1 : steps;
@@ -107,10 +108,11 @@ Test(straggler, a_rank_is_named_once)
     char sentence[512];
     int told = 0;
 
-    expect_ok(trainer_straggler_open(&s, 3, 5));
+    tally_arena memory = {0};
+    expect_ok(trainer_straggler_open(&s, 3, 5, &memory));
     for (int step = 0; step < 200; step++)
         told += trainer_straggler_add(&s, times_if_due(&s, all, &is_due), 1, NULL, NULL,
                                       sentence, sizeof sentence) == 0;
     cr_assert(eq(int, told, 1));
-    trainer_straggler_close(&s);
+    tally_arena_free(&memory);
 }

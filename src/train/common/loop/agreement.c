@@ -24,9 +24,9 @@
 #include <stdio.h>
 #include <xxhash.h>
 
-tally_status step_agreement_open(step_agreement *a)
+tally_status step_agreement_open(step_agreement *a, tally_arena *memory)
 {
-    TALLY_TRY(census_open(&a->census, a->comm->size));
+    TALLY_TRY(census_open(&a->census, a->comm->size, memory));
     a->census.job_ranks = tally_job_ranks(a->comm);
     TALLY_TRY(tally_merge_open(&a->summaries, a->comm, TALLY_CONTROL,
                                STEP_SUMMARY_NUMBER, sizeof(step_summary),
@@ -39,7 +39,6 @@ void step_agreement_close(step_agreement *a)
 {
     tally_merge_close(&a->summaries);
     tally_fold_close(&a->times);
-    census_close(&a->census);
 }
 
 void step_agreement_begin(step_agreement *a, uint64_t step, bool wants_times)

@@ -32,7 +32,7 @@ typedef struct step_agreement {
 } step_agreement;
 
 /* Collective. */
-tally_status step_agreement_open(step_agreement *a);
+tally_status step_agreement_open(step_agreement *a, tally_arena *memory);
 void step_agreement_close(step_agreement *a);
 
 /* The step after `step` completed ones begins; call this before its first collective.

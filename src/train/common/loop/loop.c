@@ -10,6 +10,7 @@
 #include "base/status.h"
 #include "base/text.h"
 #include "comm/comm.h"
+#include "comm/job_ranks.h"
 #include "comm/monitor/trace.h"
 #include "comm/usage.h"
 #include "model/buffers.h"
@@ -375,7 +376,9 @@ static tally_status open_loop(train_loop *l)
         !run->options->reproducible &&
         !tally_provides(&run->exchange.ops->about, run->exchange.options, "rank_order");
     TALLY_TRY(l->ops->open(l));
-    TALLY_TRY(step_timing_open(&l->timing, run->options->patience));
+    TALLY_TRY(trainer_straggler_open(&l->timing.straggler, l->comm->size,
+                                     run->options->patience, &l->memory));
+    l->timing.straggler.job_ranks = tally_job_ranks(l->comm);
     l->timing.straggler.can_balance = l->learner->can_balance;
     if (shares && shares->samples.workers == (size_t)l->comm->size)
         l->timing.straggler.shares = shares->counts;
@@ -386,7 +389,7 @@ static tally_status open_loop(train_loop *l)
     TALLY_TRY(open_token_balance(l, count));
     TALLY_TRY(tally_learner_prepare(l->learner, run->exchange.ops->form == TALLY_BITS));
     l->learner->oracle.peers.adds_hosts_first = l->adds_hosts_first;
-    return step_agreement_open(&l->agreement);
+    return step_agreement_open(&l->agreement, &l->memory);
 }
 
 /* How often the exchange has been used so far. */
@@ -478,7 +481,6 @@ tally_status train_loop_run(train_loop *l, const train_loop_ops *ops, tally_run 
     if (!status) status = train(l);
     balancer_close(&l->balancer);
     step_agreement_close(&l->agreement);
-    step_timing_close(&l->timing);
     ops->close(l);
     tally_arena_free(&l->memory);
     return status;

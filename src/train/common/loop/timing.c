@@ -17,20 +17,6 @@
 
 #include <math.h>
 
-tally_status step_timing_open(step_timing *t, double window)
-{
-    TALLY_TRY(trainer_pace_open(&t->pace));
-    TALLY_TRY(trainer_straggler_open(&t->straggler, t->comm.comm->size, window));
-    t->straggler.job_ranks = tally_job_ranks(t->comm.comm);
-    return TALLY_OK;
-}
-
-void step_timing_close(step_timing *t)
-{
-    trainer_pace_close(&t->pace);
-    trainer_straggler_close(&t->straggler);
-}
-
 /* ---- a gradient ---- */
 
 void step_timing_begin_step(step_timing *t, uint64_t number)

@@ -9,7 +9,7 @@
 #include "train/synchronous/straggler.h"
 
 typedef struct step_timing {
-    /* Set before open; borrowed. */
+    /* The loop sets these, and opens `straggler`.  Pointers are borrowed. */
     comm_timer comm;                /* its comm */
     tally_spent *spent;             /* is brought up to date after each step */
     const tally_observer *observer; /* is warned of stragglers */
@@ -34,10 +34,6 @@ typedef struct step_timing {
     trainer_pace pace;
     trainer_straggler straggler;
 } step_timing;
-
-/* window: seconds over which ranks are compared to find a straggler.  Local. */
-tally_status step_timing_open(step_timing *t, double window);
-void step_timing_close(step_timing *t);
 
 /* Step `number`, from 1, begins. */
 void step_timing_begin_step(step_timing *t, uint64_t number);

@@ -209,9 +209,8 @@ static tally_status open(tally_run *run)
     TALLY_TRY(tally_state_open(&run->trainer_state, slots, &run->f->layout));
     TALLY_TRY(tally_state_resize(&run->trainer_state, 0, t->plan.state_length));
     /* The steps already minimize the loss of the training samples. */
-    if (run->sampler.validate_count)
-        TALLY_TRY(stage_model_open_calibration(&t->model, 1));
-    return trainer_pace_open(&t->pace);
+    return run->sampler.validate_count ? stage_model_open_calibration(&t->model, 1)
+                                       : TALLY_OK;
 }
 
 static void close(tally_run *run)
@@ -220,7 +219,6 @@ static void close(tally_run *run)
 
     if (!t) return;
     stage_model_close(&t->model);
-    trainer_pace_close(&t->pace);
     tally_arena_free(&t->arena);
     free(t);
     run->held = NULL;

@@ -328,17 +328,14 @@ static tally_status train(tally_run *run)
 {
     policy *p = run->held;
     trainer_pace pace = {0};
-    tally_status status = trainer_pace_open(&pace);
 
     learner_peers_open(&p->peers, p->comm);
-    if (!status)
-        status = tally_sum_open(&p->sum, p->comm, TALLY_EXCHANGE, POLICY_NUMBER,
-                                TALLY_SUM_AUTO, p->length);
-    status = tally_agree(run->comm, status);
+    tally_status status = tally_agree(
+        run->comm, tally_sum_open(&p->sum, p->comm, TALLY_EXCHANGE, POLICY_NUMBER,
+                                  TALLY_SUM_AUTO, p->length));
     while (!status && run->step < run->steps)
         status = take_step(p, run, &pace);
     if (!status || status == TALLY_STOPPED) trainer_pace_tell(&pace, &run->result);
-    trainer_pace_close(&pace);
     return status;
 }
 
