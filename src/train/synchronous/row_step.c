@@ -48,7 +48,8 @@ static tally_status compute_gradient(row_loop *r)
     step_agreement_check(&l->agreement, r->dense, r->g);
     step_agreement_check(&l->agreement, (tally_span){0, rows->count * rows->width},
                          rows->value);
-    return byzantine_end_gradient(l->learner, &l->t, begin);
+    byzantine_end_gradient(l->learner, begin);
+    return byzantine_submit(l->learner, &l->t);
 }
 
 static void clip(const row_loop *r, const tally_row_set *rows, tally_clip_scope scope)

@@ -18,36 +18,25 @@ double byzantine_begin_gradient(const tally_learner *l)
     return l->attack ? trainer_busy(l->attack->comm) : 0;
 }
 
-/* A straggler is slower by a factor on this time. */
-static void count_work(tally_learner *l, double begin)
+void byzantine_end_gradient(tally_learner *l, double begin)
 {
-    l->attack->worked += l->declared + trainer_busy(l->attack->comm) - begin;
+    if (l->attack)
+        l->attack->worked += l->declared + trainer_busy(l->attack->comm) - begin;
 }
 
-static tally_status timed_gradient(tally_learner *l, const tally_real *at,
-                                   tally_samples s, tally_listener listener,
-                                   tally_score *score)
+tally_status byzantine_submit(tally_learner *l, const tally_step *t)
 {
-    double begin = byzantine_begin_gradient(l);
-
-    TALLY_TRY(l->f->ops->gradient(l->f, at, s, l->g, listener, score));
-    count_work(l, begin);
-    return TALLY_OK;
-}
-
-static tally_status attack(tally_learner *l, const tally_step *t)
-{
+    if (!l->attack || l->defers_attack) return TALLY_OK;
     TALLY_TRY(
         tally_attack_say(l->attack, l->optimizer_start + t->number - 1, l->g, &l->g));
     l->attack->worked = 0;
     return TALLY_OK;
 }
 
-tally_status byzantine_end_gradient(tally_learner *l, const tally_step *t, double begin)
+bool byzantine_needs_proposal(const tally_learner *l)
 {
-    if (!l->attack) return TALLY_OK;
-    count_work(l, begin);
-    return attack(l, t);
+    return l->attack && !l->defers_attack &&
+           (l->attack->ops->lie || l->attack->ops->insight != TALLY_OWN);
 }
 
 tally_status byzantine_falsify(tally_learner *l, uint64_t step, tally_real *v)
@@ -59,28 +48,17 @@ tally_status byzantine_falsify(tally_learner *l, uint64_t step, tally_real *v)
     return TALLY_OK;
 }
 
-static const learner_wrapper delays = {.gradient = timed_gradient, .submit = attack},
-                             falsifies = {.gradient = timed_gradient,
-                                          .submit = attack,
-                                          .needs_proposal = true},
-                             deferred = {.gradient = timed_gradient};
-
 void byzantine_wrap(tally_learner *l, tally_attack *a)
 {
     if (!a || !a->ops) return;
     l->attack = a;
-    l->wrapper = a->ops->lie || a->ops->insight != TALLY_OWN ? &falsifies : &delays;
+    l->defers_attack = false;
 }
 
 /* A straggler is slow in each step, however rarely it sends. */
 void byzantine_defer(tally_learner *l)
 {
-    if (l->wrapper && !tally_attack_only_delays(l->attack->ops)) l->wrapper = &deferred;
-}
-
-void byzantine_defer_delay(tally_learner *l)
-{
-    l->wrapper = &deferred;
+    if (byzantine_alters(l->attack)) l->defers_attack = true;
 }
 
 void byzantine_wrap_rounds(tally_learner *l, tally_attack *a)

@@ -16,14 +16,15 @@ void byzantine_defer(tally_learner *l);
 /* Wraps the learner of the rounds in the attack that byzantine_defer has left to it. */
 void byzantine_wrap_rounds(tally_learner *l, tally_attack *a);
 
-/* The caller takes over a straggler's delay after each gradient. */
-void byzantine_defer_delay(tally_learner *l);
-
-/* For a step that bypasses tally_learner_gradient.  The first returns the time at which the gradient
- * begins, and the second delays a straggler after it. */
+/* These enclose a gradient.  A straggler is slower by a factor on its time. */
 double byzantine_begin_gradient(const tally_learner *l);
-tally_status byzantine_end_gradient(tally_learner *l, const tally_step *t,
-                                    double begin);
+void byzantine_end_gradient(tally_learner *l, double begin);
+
+/* Attacks l->g, which is complete and clipped, and may point it elsewhere. */
+tally_status byzantine_submit(tally_learner *l, const tally_step *t);
+
+/* Whether that needs the optimizer's whole proposal in l->g. */
+bool byzantine_needs_proposal(const tally_learner *l);
 
 /* Applies l's attack to v in place, for a message that bypasses tally_learner_submit.  Collective. */
 tally_status byzantine_falsify(tally_learner *l, uint64_t step, tally_real *v);

@@ -21,6 +21,7 @@
 #include "optim/optimizer/rule.h"
 #include "optim/prox/prox.h"
 #include "train/common/learner/batch_statistics.h"
+#include "train/common/learner/byzantine.h"
 #include "train/common/learner/fused.h"
 #include "train/common/learner/host_weights.h"
 #include "train/common/learner/shared_weights.h"
@@ -119,24 +120,19 @@ static tally_status clip_gradient(tally_learner *l)
     return l->clip->ops->bound(l->clip, l->g, length, &l->gradient_norm);
 }
 
-static bool proposes_at_once(const tally_learner *l)
-{
-    return l->wrapper && l->wrapper->needs_proposal;
-}
-
 bool tally_learner_waits(const tally_learner *l)
 {
-    return clips(l, TALLY_CLIP_LOCAL) || proposes_at_once(l);
+    return clips(l, TALLY_CLIP_LOCAL) || byzantine_needs_proposal(l);
 }
 
 bool tally_learner_overlaps(const tally_learner *l)
 {
-    return !l->wrapper && !clips(l, TALLY_CLIP_LOCAL);
+    return !l->attack && !clips(l, TALLY_CLIP_LOCAL);
 }
 
 bool tally_learner_is_finite(const tally_learner *l)
 {
-    return !l->wrapper && clips(l, TALLY_CLIP_LOCAL) && tally_clip_steps_of(l->clip) &&
+    return !l->attack && clips(l, TALLY_CLIP_LOCAL) && tally_clip_steps_of(l->clip) &&
            l->gradient_norm > 0 && isfinite(l->gradient_norm);
 }
 
@@ -154,8 +150,9 @@ tally_status tally_learner_submit(tally_learner *l, const tally_step *t, tally_r
 
     l->g = g;
     if (clips(l, TALLY_CLIP_LOCAL)) TALLY_TRY(clip_gradient(l));
-    if (proposes_at_once(l)) TALLY_TRY(tally_rule_propose(l->rule, t, all, g, &v));
-    return l->wrapper && l->wrapper->submit ? l->wrapper->submit(l, t) : TALLY_OK;
+    if (byzantine_needs_proposal(l))
+        TALLY_TRY(tally_rule_propose(l->rule, t, all, g, &v));
+    return byzantine_submit(l, t);
 }
 
 tally_status tally_learner_gradient(tally_learner *l, const tally_step *t,
@@ -167,9 +164,10 @@ tally_status tally_learner_gradient(tally_learner *l, const tally_step *t,
 
     l->g = g;
     if (tally_learner_waits(l)) listener = (tally_listener){0};
-    const tally_status status =
-        l->wrapper ? l->wrapper->gradient(l, at, s, listener, score)
-                   : l->f->ops->gradient(l->f, at, s, g, listener, score);
+    const double begin = byzantine_begin_gradient(l);
+    const tally_status status = l->f->ops->gradient(l->f, at, s, g, listener, score);
+
+    if (!status) byzantine_end_gradient(l, begin);
 
     /* An overflow at the minimum loss scale must reach all ranks, as a bad loss does. */
     if (status == TALLY_DIVERGED && tally_buffers_statistics(l->f) < l->f->kept.length)
@@ -185,7 +183,7 @@ tally_status tally_learner_gradient(tally_learner *l, const tally_step *t,
 tally_status tally_learner_propose(tally_learner *l, const tally_step *t, tally_span s,
                                    tally_view *v)
 {
-    if (!proposes_at_once(l)) return tally_rule_propose(l->rule, t, s, l->g, v);
+    if (!byzantine_needs_proposal(l)) return tally_rule_propose(l->rule, t, s, l->g, v);
     *v = (tally_view){.values = l->g};
     return TALLY_OK;
 }

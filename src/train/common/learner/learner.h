@@ -25,16 +25,6 @@
 
 typedef struct tally_learner tally_learner;
 
-/* Intercepts a learner's gradients; see byzantine.h. */
-typedef struct learner_wrapper {
-    /* Calls the objective, with l->g for its result. */
-    tally_status (*gradient)(tally_learner *l, const tally_real *at, tally_samples s,
-                             tally_listener listener, tally_score *score);
-    /* Optional: l->g is complete and clipped; may point l->g elsewhere. */
-    tally_status (*submit)(tally_learner *l, const tally_step *t);
-    bool needs_proposal; /* submit gets the optimizer's whole proposal in l->g */
-} learner_wrapper;
-
 struct tally_learner {
     /* Set before open: where they are stored.  Open and close include both. */
     tally_rule *rule;
@@ -78,8 +68,8 @@ struct tally_learner {
     trainer_control control; /* of the run's own learner */
     double gradient_norm;    /* what the last clipping has measured; 0: nothing */
     const tally_prox *prox;  /* borrowed, set before prepare; NULL: none */
-    const learner_wrapper *wrapper; /* NULL: none */
-    tally_attack *attack;           /* borrowed: the wrapper's */
+    tally_attack *attack;    /* borrowed, see byzantine.h; NULL: none */
+    bool defers_attack;      /* it only counts the time of the gradients */
     /* The step of the run at which a resume has reset the optimizer, which counts from there; or 0. */
     uint64_t optimizer_start;
 };
@@ -99,7 +89,7 @@ tally_status tally_learner_prepare(tally_learner *l, bool bits);
 /* Whether all of a gradient must be there before any of it is proposed. */
 bool tally_learner_waits(const tally_learner *l);
 
-/* Whether buckets may leave during the backward pass: it neither waits nor is wrapped. */
+/* Whether buckets may leave during the backward pass: it neither waits nor has an attack. */
 bool tally_learner_overlaps(const tally_learner *l);
 
 /* Whether local clipping has found every value of l->g to be finite. */
@@ -115,7 +105,7 @@ static inline double tally_learner_delayed(const tally_learner *l)
 tally_status tally_learner_place(tally_learner *l, const tally_step *t,
                                  const tally_real **at);
 
-/* l->g <- this rank's gradient at `at`, written to g, or what the wrapper makes of
+/* l->g <- this rank's gradient at `at`, written to g, or what an attack makes of
  * it.  The listener gets the spans that may be proposed, unless the learner waits.
  * Collective under an attack that reads other ranks, else local. */
 tally_status tally_learner_gradient(tally_learner *l, const tally_step *t,
@@ -124,7 +114,7 @@ tally_status tally_learner_gradient(tally_learner *l, const tally_step *t,
                                     tally_score *score);
 
 /* The second half of that, for a g that was computed elsewhere: local clipping, and
- * the wrapper. */
+ * the attack. */
 tally_status tally_learner_submit(tally_learner *l, const tally_step *t, tally_real *g);
 
 /* *v <- what this rank sends for s; v->bits: as in the optimizer's propose.  Local. */

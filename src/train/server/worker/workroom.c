@@ -142,7 +142,7 @@ tally_status tally_worker_open(worker *w)
     if (job->servers > 1 || (w->steps && w->steps->own)) w->learner.alone = true;
     const tally_attack *a = w->learner.attack;
     w->straggles = w->own && a && a->lies && a->ops->delay && !a->ops->lie;
-    if (w->straggles) byzantine_defer_delay(&w->learner);
+    if (w->straggles) w->learner.defers_attack = true; /* gradient.c delays it */
     return tally_worker_open_serving(w);
 }
 
