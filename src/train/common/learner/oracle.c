@@ -124,19 +124,6 @@ static tally_status hessian_product(void *context, const tally_real *at,
 
 /* ---- distributed work: the same items in every step ---- */
 
-typedef struct work_subset {
-    tally_status (*work)(void *of, size_t i);
-    void *of;
-    const size_t *indices;
-} work_subset;
-
-static tally_status work_on_subset(void *context, size_t i)
-{
-    const work_subset *s = context;
-
-    return s->work(s->of, s->indices[i]);
-}
-
 static tally_status distribute(void *context, tally_status (*work)(void *of, size_t i),
                                void *of, size_t count, const tally_span *spans,
                                tally_real *v)
@@ -150,9 +137,7 @@ static tally_status distribute(void *context, tally_status (*work)(void *of, siz
     }
     if (!o->work) TALLY_TRY(work_distribution_open(&o->work, o->comm, count, spans));
     work_distribution *d = o->work;
-    work_subset subset = {work, of, d->indices};
-    const work_items items = {work_on_subset, &subset,   d->count, d->spans, v,
-                              d->owners,      d->seconds};
+    const work_items items = {.work = work, .of = of, .distribution = d, .v = v};
 
     TALLY_TRY(work_replication_compute(&o->replication, o->comm, &items));
     const comm_purpose before = comm_usage_switch(o->comm, COMM_STATISTICS);

@@ -46,19 +46,22 @@ static uint64_t hash_kernels(void)
 
 static uint64_t hash_results(const work_items *items)
 {
+    const work_distribution *d = items->distribution;
     uint64_t hash = 0;
 
-    for (size_t i = 0; i < items->count; i++)
-        hash = XXH3_64bits_withSeed(items->v + items->spans[i].first,
-                                    items->spans[i].count * sizeof *items->v, hash);
+    for (size_t i = 0; i < d->count; i++)
+        hash = XXH3_64bits_withSeed(items->v + d->spans[i].first,
+                                    d->spans[i].count * sizeof *items->v, hash);
     return hash;
 }
 
 static tally_status compute(const work_items *items, int rank, item_set set)
 {
-    for (size_t i = 0; i < items->count; i++)
-        if ((items->owner[i] == rank) == (set == OWN))
-            TALLY_TRY(items->work(items->of, i));
+    const work_distribution *d = items->distribution;
+
+    for (size_t i = 0; i < d->count; i++)
+        if ((d->owners[i] == rank) == (set == OWN))
+            TALLY_TRY(items->work(items->of, d->indices[i]));
     return TALLY_OK;
 }
 
@@ -83,13 +86,14 @@ static tally_status compute_and_compare(work_replication *r, tally_comm *c,
                                         const work_items *items, item_set set,
                                         timings *t)
 {
+    const work_distribution *d = items->distribution;
     const double start = tally_now(c);
 
     TALLY_TRY(compute(items, c->rank, set));
     r->seconds[set] = fmin(r->seconds[set], tally_now(c) - start);
     const sample mine = {r->seconds[OWN] + (set == OTHERS ? r->seconds[OTHERS] : 0),
                          set == OWN ? hash_kernels() : hash_results(items),
-                         items->count ? items->spans[0].first : UINT64_MAX};
+                         d->count ? d->spans[0].first : UINT64_MAX};
 
     TALLY_TRY(tally_fold_start(&r->samples, &mine));
     TALLY_TRY(tally_fold_wait(&r->samples));
@@ -103,7 +107,7 @@ static tally_status compute_and_compare(work_replication *r, tally_comm *c,
 static tally_status run_trial(work_replication *r, tally_comm *c,
                               const work_items *items)
 {
-    const double transfer = items->transfer_seconds;
+    const double transfer = items->distribution->seconds;
     timings own = {0}, all = {0};
 
     if (r->trials++ == 0) {

@@ -4,16 +4,14 @@
 #define TALLY_TRAIN_COMMON_LEARNER_REPLICATION_H
 
 #include "comm/collective/records/fold.h"
+#include "train/common/learner/work_distribution.h"
 
 /* The arguments of tally_oracle's deal, and how they are distributed. */
 typedef struct work_items {
     tally_status (*work)(void *of, size_t i);
     void *of;
-    size_t count;
-    const tally_span *spans;
+    const work_distribution *distribution;
     const tally_real *v;
-    const int *owner;        /* of each item */
-    double transfer_seconds; /* predicted, for all results */
 } work_items;
 
 /* Zeroed, it distributes the work. */
