@@ -36,6 +36,11 @@ uint64_t step_reporter_total(const step_reporter *r)
     return tally_max(r->run->step, r->run->steps); /* a resume may ask for fewer */
 }
 
+bool step_reporter_has_steps_left(const step_reporter *r)
+{
+    return !r->reason && r->run->step < r->run->steps;
+}
+
 uint64_t step_reporter_next_snapshot(const step_reporter *r, uint64_t step)
 {
     const uint64_t check = r->run->learner->control.check_step,

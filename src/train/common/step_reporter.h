@@ -29,6 +29,9 @@ step_reporter step_reporter_open(tally_run *run);
 uint64_t step_reporter_done(const step_reporter *r);
 uint64_t step_reporter_total(const step_reporter *r);
 
+/* Whether the run has not ended, and has steps that are not reported. */
+bool step_reporter_has_steps_left(const step_reporter *r);
+
 /* The first step after `step` at which the run may save or validate the weights. */
 uint64_t step_reporter_next_snapshot(const step_reporter *r, uint64_t step);
 

@@ -103,13 +103,9 @@ static void update_buffers(worker *h)
 
 static void add_score(sums *mine, const tally_score *score)
 {
-    sums sum = {.loss_sum = mine->loss_sum + score->loss_sum,
-                .correct = mine->correct + score->correct,
-                .count = mine->count + score->count};
-
-    __atomic_store(&mine->loss_sum, &sum.loss_sum, __ATOMIC_RELAXED);
-    __atomic_store(&mine->correct, &sum.correct, __ATOMIC_RELAXED);
-    __atomic_store(&mine->count, &sum.count, __ATOMIC_RELAXED);
+    mine->loss_sum = mine->loss_sum + score->loss_sum;
+    mine->correct += score->correct;
+    mine->count += score->count;
 }
 
 /* ---- a gradient ---- */
@@ -171,24 +167,23 @@ static void reject_gradient(worker *h)
     uint64_t limit = MAX_REJECTED * (uint64_t)h->comm->size;
 
     h->mine.worker.refused++;
-    __atomic_fetch_add(&h->state->refused, 1, __ATOMIC_RELAXED);
-    __atomic_fetch_add(&h->state->done, 1, __ATOMIC_RELEASE);
-    if (__atomic_add_fetch(&h->state->rejected_in_a_row, 1, __ATOMIC_RELAXED) < limit)
-        return;
-    __atomic_store_n(&h->state->has_diverged, 1, __ATOMIC_RELAXED);
-    __atomic_store_n(&h->state->stop, 1, __ATOMIC_RELAXED);
+    h->state->refused++;
+    h->state->done++;
+    if (++h->state->rejected_in_a_row < limit) return;
+    h->state->has_diverged = true;
+    h->state->stop = true;
 }
 
 static tally_status process_ticket(worker *h, uint64_t ticket)
 {
-    uint64_t parts = (uint64_t)h->comm->size, rank = (uint64_t)h->comm->rank, done;
+    uint64_t parts = (uint64_t)h->comm->size;
     tally_step t = {.number = ++h->steps,
                     .rate = tally_schedule_rate(h->schedule, ticket / parts)};
     tally_score score = {0};
 
     tally_trace_do(h->comm, "pull");
     tally_trace_step(h->comm->trace, h->steps);
-    uint64_t before = __atomic_load_n(&h->state->done, __ATOMIC_ACQUIRE);
+    uint64_t before = h->state->done;
     read_shared(h, h->v);
     memcpy(h->u, h->v, h->f->layout.length * sizeof *h->u);
     tally_status status = compute(h, ticket, t, &score);
@@ -202,10 +197,10 @@ static tally_status process_ticket(worker *h, uint64_t ticket)
         reject_gradient(h);
         return TALLY_OK;
     }
-    __atomic_store_n(&h->state->rejected_in_a_row, 0, __ATOMIC_RELAXED);
-    add_score(&h->sums[rank], &score);
+    h->state->rejected_in_a_row = 0;
+    add_score(&h->sums[h->comm->rank], &score);
     h->mine.worker.speed += (double)score.count;
-    done = __atomic_fetch_add(&h->state->done, 1, __ATOMIC_RELEASE);
+    const uint64_t done = h->state->done++;
     tally_server_stats_count(&h->mine.stats, &h->mine.worker, done - before);
     return TALLY_OK;
 }
@@ -221,14 +216,14 @@ static bool ended_early(const worker *h)
 static bool is_stopped(worker *h)
 {
     if (h->reporter.reason || step_reporter_wants_stop(&h->reporter) || ended_early(h))
-        __atomic_store_n(&h->state->stop, 1, __ATOMIC_RELAXED);
-    return __atomic_load_n(&h->state->stop, __ATOMIC_RELAXED) != 0;
+        h->state->stop = true;
+    return h->state->stop;
 }
 
 static tally_status work(worker *h)
 {
     while (!is_stopped(h)) {
-        uint64_t ticket = __atomic_fetch_add(&h->state->next, 1, __ATOMIC_RELAXED);
+        uint64_t ticket = h->state->next++;
 
         if (ticket >= h->end) return TALLY_OK;
         TALLY_TRY(process_ticket(h, ticket));

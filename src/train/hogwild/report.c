@@ -15,25 +15,15 @@
 
 enum { WORKER_TIMEOUT_FACTOR = 4 }; /* times --stall-timeout */
 
-static void read_score(const sums *from, tally_score *sum)
-{
-    sums now;
-
-    __atomic_load(&from->loss_sum, &now.loss_sum, __ATOMIC_RELAXED);
-    __atomic_load(&from->correct, &now.correct, __ATOMIC_RELAXED);
-    __atomic_load(&from->count, &now.count, __ATOMIC_RELAXED);
-    sum->loss_sum += now.loss_sum;
-    sum->correct += now.correct;
-    sum->count += now.count;
-}
-
 /* Divides the score since the last report equally among the steps that are due. */
 static tally_score take_score(worker *h, uint64_t steps)
 {
     tally_score sum = {0}, *old = &h->reported;
 
-    for (int r = 0; r < h->comm->size; r++)
-        read_score(&h->sums[r], &sum);
+    for (const sums *of = h->sums; of < h->sums + h->comm->size; of++)
+        tally_score_add(&sum, &(tally_score){.loss_sum = of->loss_sum,
+                                             .correct = of->correct,
+                                             .count = of->count});
     tally_score share = {.loss_sum = (sum.loss_sum - old->loss_sum) / (double)steps,
                          .correct = (sum.correct - old->correct) / steps,
                          .count = (sum.count - old->count) / steps};
@@ -41,23 +31,16 @@ static tally_score take_score(worker *h, uint64_t steps)
     return share;
 }
 
-static bool has_diverged(const worker *h)
-{
-    return __atomic_load_n(&h->state->has_diverged, __ATOMIC_RELAXED) != 0;
-}
-
 /* Before the last checkpoint, which a resume would take for a finished or healthy run. */
 static tally_status check_divergence(const worker *h)
 {
     const uint64_t ranks = (uint64_t)h->comm->size,
                    steps = step_reporter_total(&h->reporter) - h->reporter.first,
-                   refused = __atomic_load_n(&h->state->refused, __ATOMIC_RELAXED),
-                   in_a_row = has_diverged(h)
-                                  ? MAX_REJECTED * ranks
-                                  : __atomic_load_n(&h->state->rejected_in_a_row,
-                                                    __ATOMIC_RELAXED);
+                   refused = h->state->refused,
+                   in_a_row = h->state->has_diverged ? MAX_REJECTED * ranks
+                                                     : h->state->rejected_in_a_row;
 
-    if (!has_diverged(h) && refused >= steps * ranks)
+    if (!h->state->has_diverged && refused >= steps * ranks)
         return TALLY_FAIL(DIVERGED,
                           "no update was applied: none of %llu gradients was finite",
                           (unsigned long long)refused);
@@ -77,24 +60,20 @@ static tally_status observe(worker *h, uint64_t done, const tally_score *score,
         status = step_reporter_agree(&h->reporter, check_divergence(h));
     if (!status && !h->reporter.reason)
         status = step_reporter_report(&h->reporter, done, score, rate, stop);
-    if (status) __atomic_store_n(&h->state->stop, 1, __ATOMIC_RELAXED);
+    if (status) h->state->stop = true;
     return status;
-}
-
-static bool has_steps_left(const worker *h)
-{
-    return !h->reporter.reason &&
-           step_reporter_done(&h->reporter) < step_reporter_total(&h->reporter);
 }
 
 tally_status hogwild_report(worker *h)
 {
-    uint64_t done = __atomic_load_n(&h->state->done, __ATOMIC_ACQUIRE);
+    uint64_t done = h->state->done;
 
     if (h->comm->rank != 0) return TALLY_OK;
     for (uint64_t due = done / (uint64_t)h->comm->size,
                   step = step_reporter_done(&h->reporter);
-         step < due && has_steps_left(h) && !has_diverged(h); step++) {
+         step < due && step_reporter_has_steps_left(&h->reporter) &&
+         !h->state->has_diverged;
+         step++) {
         tally_score score = take_score(h, due - step);
         double rate = tally_schedule_rate(h->schedule, step);
 
@@ -136,7 +115,7 @@ static tally_status wait_for_summaries(worker *h)
     int left = c->size - 1;
 
     while (left > 0) {
-        uint64_t done = __atomic_load_n(&h->state->done, __ATOMIC_ACQUIRE);
+        uint64_t done = h->state->done;
         int which;
 
         TALLY_TRY(sim_wait_or_check(c, h->receive_list, (size_t)c->size - 1, limit / 16,
@@ -190,7 +169,7 @@ tally_status hogwild_finish(worker *h)
     for (int r = 1; r < h->comm->size; r++)
         add_to_stats(h->stats, r, &h->others[r - 1]);
     tally_server_stats_set_updates(h->stats, h->stats->pushes);
-    if (has_steps_left(h))
+    if (step_reporter_has_steps_left(&h->reporter))
         TALLY_TRY(
             observe(h, step_reporter_done(&h->reporter), &(tally_score){0}, 0, true));
     if (!h->reporter.reason)

@@ -12,18 +12,18 @@ enum { MAX_REJECTED = 8, MAX_REJECTED_AT_END = 2 };
 
 /* At the start of the window; then the sums of each rank, the weights, the buffers. */
 typedef struct state {
-    alignas(64) uint64_t next;              /* ticket */
-    alignas(64) uint64_t done;              /* tickets, in no order */
-    alignas(64) uint64_t rejected_in_a_row; /* non-finite gradients */
-    alignas(64) uint64_t refused;           /* since the start or resume */
-    alignas(64) uint32_t stop;
-    uint32_t has_diverged; /* set together with stop */
+    alignas(64) _Atomic uint64_t next;              /* ticket */
+    alignas(64) _Atomic uint64_t done;              /* tickets, in no order */
+    alignas(64) _Atomic uint64_t rejected_in_a_row; /* non-finite gradients */
+    alignas(64) _Atomic uint64_t refused;           /* since the start or resume */
+    alignas(64) _Atomic bool stop;
+    _Atomic bool has_diverged; /* set together with stop */
 } state;
 
 /* A rank's score since the start.  Only that rank writes it. */
 typedef struct sums {
-    alignas(64) double loss_sum;
-    uint64_t correct, count;
+    alignas(64) _Atomic double loss_sum;
+    _Atomic uint64_t correct, count;
 } sums;
 
 /* What a rank sends to rank 0 at the end. */

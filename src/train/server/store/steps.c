@@ -82,16 +82,10 @@ static bool awaits_silent_worker(const tally_store *s)
     return false;
 }
 
-static bool has_steps_left(const tally_store *s)
-{
-    return !s->reporter.reason &&
-           step_reporter_done(&s->reporter) < step_reporter_total(&s->reporter);
-}
-
 bool tally_store_has_report(const tally_store *s)
 {
     if (tally_store_coordinates(s))
-        return has_steps_left(s) && !s->divergence[0] &&
+        return step_reporter_has_steps_left(&s->reporter) && !s->divergence[0] &&
                step_reporter_done(&s->reporter) < tally_store_step(s);
     const step_note *note = &s->wire->step;
 
@@ -108,7 +102,7 @@ static tally_status lead(tally_store *s)
         TALLY_TRY(check_stop(s));
     } while (tally_store_has_report(s));
     if (s->phase != CLOSING || tally_store_anyone_works(s)) return TALLY_OK;
-    if (has_steps_left(s)) TALLY_TRY(announce(s, NOTE_STOP));
+    if (step_reporter_has_steps_left(&s->reporter)) TALLY_TRY(announce(s, NOTE_STOP));
     return announce(s, NOTE_CLOSE);
 }
 
