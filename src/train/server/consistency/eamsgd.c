@@ -14,15 +14,12 @@
 #include <stddef.h>
 
 typedef struct eamsgd {
-    uint64_t every;
-    double moving, momentum;
+    elastic_options elastic; /* must be first */
+    double momentum;
 } eamsgd;
 
 static const tally_option options[] = {
-    TALLY_OPTION(COUNT, eamsgd, every, "10", "[1, 1e6]",
-                 "local steps between elastic updates"),
-    TALLY_OPTION(REAL, eamsgd, moving, "0.9", "(0, 1]",
-                 "moving rate of the center, summed over all workers"),
+    ELASTIC_OPTIONS,
     TALLY_OPTION(REAL, eamsgd, momentum, "0.9", "[0, 1)",
                  "momentum (delta); the paper uses 0.99 with a low learning rate"),
     TALLY_END,
@@ -31,16 +28,6 @@ static const tally_option options[] = {
 static const eamsgd *options_of(const server_job *job)
 {
     return job->consistency_options;
-}
-
-static uint64_t turn(const void *chosen)
-{
-    return ((const eamsgd *)chosen)->every;
-}
-
-static tally_status arrive(tally_store *s, tally_client *p)
-{
-    return tally_elastic_arrive(s, p, options_of(s->job)->moving);
 }
 
 typedef struct momentum_step {
@@ -85,7 +72,7 @@ static tally_status step(tally_local *l, const tally_step *t, tally_real *g)
     return TALLY_OK;
 }
 
-static const tally_local_ops local = {.turn = turn,
+static const tally_local_ops local = {.turn = tally_elastic_turn,
                                       .place = place,
                                       .step = step,
                                       .say = tally_local_change,
@@ -105,5 +92,5 @@ const tally_consistency_ops tally_consistency_eamsgd = {
               .options_size = sizeof(eamsgd),
               .brings = declaration},
     .local = &local,
-    .arrive = arrive,
+    .arrive = tally_elastic_arrive,
 };

@@ -20,22 +20,11 @@
 
 #include <stddef.h>
 
-typedef struct easgd {
-    uint64_t every;
-    double moving;
-} easgd;
+static const tally_option options[] = {ELASTIC_OPTIONS, TALLY_END};
 
-static const tally_option options[] = {
-    TALLY_OPTION(COUNT, easgd, every, "10", "[1, 1e6]",
-                 "local steps between elastic updates"),
-    TALLY_OPTION(REAL, easgd, moving, "0.9", "(0, 1]",
-                 "moving rate of the center, summed over all workers"),
-    TALLY_END,
-};
-
-static uint64_t turn(const void *chosen)
+uint64_t tally_elastic_turn(const void *chosen)
 {
-    return ((const easgd *)chosen)->every;
+    return ((const elastic_options *)chosen)->every;
 }
 
 typedef struct elastic_step {
@@ -55,9 +44,10 @@ static void move_both(const void *context, size_t first, size_t end)
     }
 }
 
-tally_status tally_elastic_arrive(tally_store *s, tally_client *p, double moving)
+tally_status tally_elastic_arrive(tally_store *s, tally_client *p)
 {
-    const tally_real alpha = (tally_real)(moving / s->count);
+    const elastic_options *o = s->job->consistency_options;
+    const tally_real alpha = (tally_real)(o->moving / s->count);
     tally_real *center = s->live + s->slice.first;
     tally_real *sent = tally_client_assignment(p, 0)->sent;
 
@@ -68,13 +58,7 @@ tally_status tally_elastic_arrive(tally_store *s, tally_client *p, double moving
     return TALLY_OK;
 }
 
-static tally_status arrive(tally_store *s, tally_client *p)
-{
-    return tally_elastic_arrive(s, p,
-                                ((const easgd *)s->job->consistency_options)->moving);
-}
-
-static const tally_local_ops local = {.turn = turn,
+static const tally_local_ops local = {.turn = tally_elastic_turn,
                                       .place = tally_local_place,
                                       .step = tally_local_step,
                                       .say = tally_local_change,
@@ -86,8 +70,8 @@ const tally_consistency_ops tally_consistency_easgd = {
               .brief = "elastic averaging SGD: local weights, pulled towards a center",
               .paper = "Zhang et al. 2015, arXiv:1412.6651",
               .options = options,
-              .options_size = sizeof(easgd),
+              .options_size = sizeof(elastic_options),
               .brings = "provides tolerates_momentum sgd_defaults"},
     .local = &local,
-    .arrive = arrive,
+    .arrive = tally_elastic_arrive,
 };

@@ -47,7 +47,20 @@ static inline bool tally_reply_pulls(const server_job *job, uint64_t number)
 
 /* ---- elastic averaging: easgd.c ---- */
 
-tally_status tally_elastic_arrive(tally_store *s, tally_client *p, double moving);
+/* The options of a member begin with these. */
+typedef struct elastic_options {
+    uint64_t every;
+    double moving;
+} elastic_options;
+
+#define ELASTIC_OPTIONS                                                                \
+    TALLY_OPTION(COUNT, elastic_options, every, "10", "[1, 1e6]",                      \
+                 "local steps between elastic updates"),                               \
+        TALLY_OPTION(REAL, elastic_options, moving, "0.9", "(0, 1]",                   \
+                     "moving rate of the center, summed over all workers")
+
+uint64_t tally_elastic_turn(const void *chosen);
+tally_status tally_elastic_arrive(tally_store *s, tally_client *p);
 
 /* ---- steps of the run's optimizer, and the change of the weights as the push: local.c ---- */
 
