@@ -453,16 +453,20 @@ tally_status admm_move_activation(admm *a, admm_layer *l, double scale,
 
 /* W moves against G = r^T p + mu W, where r = scale (W p + b - z) - minus.  The ridge mu
  * is part of the curvature that theta must cover, or (proximal) of the step alone. */
-tally_status admm_move_weights(admm *a, admm_layer *l, double scale,
+tally_status admm_move_weights(admm *a, admm_layers layers, double scale,
                                const tally_real *minus, bool proximal);
 
 /* b <- b - mean over rows of that r / scale: the exact minimiser. */
-tally_status admm_move_bias(admm *a, admm_layer *l, double scale,
-                            const tally_real *minus);
+tally_status admm_move_biases(admm *a, admm_layers layers, double scale,
+                              const tally_real *minus);
 
-/* Those two steps of several layers, with minus = NULL. */
-tally_status admm_move_all_weights(admm *a, admm_layers layers, double scale);
-tally_status admm_move_all_biases(admm *a, admm_layers layers);
+/* The steps of a sequential method, for one layer and with their entry in the trace.  The last z is solved for
+ * by admm_solve_output, and any other by admm_solve_hidden. */
+tally_status admm_update_weights(admm *a, admm_layer *l, double scale,
+                                 const tally_real *minus, bool proximal);
+tally_status admm_update_bias(admm *a, admm_layer *l, double scale,
+                              const tally_real *minus);
+void admm_update_z(admm *a, admm_layer *l, double scale, const tally_real *minus);
 
 /* What holds z where it was: weights of (z - z before)^2 in the minimisers, and in the
  * choice between them. */

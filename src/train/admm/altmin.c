@@ -21,15 +21,6 @@
 
 #include "train/admm/admm.h"
 
-static void update_z(admm *a, admm_layer *l)
-{
-    admm_solve_for(a, "z", l);
-    if (l->index == a->count)
-        admm_solve_output(a, l, a->scalars->nu, NULL);
-    else
-        admm_solve_hidden(a, l, l->p_above, (admm_prox){0, 0});
-}
-
 static tally_status iterate(admm *a, uint64_t iteration)
 {
     const double nu = a->scalars->nu;
@@ -39,15 +30,10 @@ static tally_status iterate(admm *a, uint64_t iteration)
     for (size_t i = a->count; i-- > 0;) {
         admm_layer *l = &a->layers[i];
 
-        if (i + 1 < a->count) {
-            admm_solve_for(a, "a", l);
-            TALLY_TRY(admm_move_activation(a, l, nu, NULL));
-        }
-        update_z(a, l);
-        admm_solve_for(a, "b", l);
-        TALLY_TRY(admm_move_bias(a, l, 1, NULL));
-        admm_solve_for(a, "W", l);
-        TALLY_TRY(admm_move_weights(a, l, nu, NULL, false));
+        if (i + 1 < a->count) TALLY_TRY(admm_move_activation(a, l, nu, NULL));
+        admm_update_z(a, l, nu, NULL);
+        TALLY_TRY(admm_update_bias(a, l, 1, NULL));
+        TALLY_TRY(admm_update_weights(a, l, nu, NULL, false));
     }
     return TALLY_OK;
 }

@@ -186,6 +186,7 @@ tally_status admm_move_activation(admm *a, admm_layer *l, double scale,
     admm_layer *above = l + 1;
     const tally_real nu = (tally_real)a->scalars->nu;
 
+    admm_solve_for(a, "a", l);
     admm_residual(a, above, scale, minus);
     for (size_t i = 0; i < a->n * l->out; i++)
         above->g[i] = nu * (above->p[i] - admm_apply(l, l->z[i]));
@@ -276,8 +277,8 @@ static void take_weights_step(admm *a, admm_layer *l, double scale, double fit,
     add(a->n * l->out, move, l->gw, l->y);
 }
 
-static tally_status move_weights(admm *a, admm_layers layers, double scale,
-                                 const tally_real *minus, bool proximal)
+tally_status admm_move_weights(admm *a, admm_layers layers, double scale,
+                               const tally_real *minus, bool proximal)
 {
     double *fits = a->column;
 
@@ -304,8 +305,8 @@ static tally_status move_weights(admm *a, admm_layers layers, double scale,
     return TALLY_OK;
 }
 
-static tally_status move_biases(admm *a, admm_layers layers, double scale,
-                                const tally_real *minus)
+tally_status admm_move_biases(admm *a, admm_layers layers, double scale,
+                              const tally_real *minus)
 {
     double *sums = a->column;
 
@@ -327,26 +328,18 @@ static tally_status move_biases(admm *a, admm_layers layers, double scale,
     return TALLY_OK;
 }
 
-tally_status admm_move_weights(admm *a, admm_layer *l, double scale,
-                               const tally_real *minus, bool proximal)
+tally_status admm_update_weights(admm *a, admm_layer *l, double scale,
+                                 const tally_real *minus, bool proximal)
 {
-    return move_weights(a, (admm_layers){&l, 1}, scale, minus, proximal);
+    admm_solve_for(a, "W", l);
+    return admm_move_weights(a, (admm_layers){&l, 1}, scale, minus, proximal);
 }
 
-tally_status admm_move_bias(admm *a, admm_layer *l, double scale,
-                            const tally_real *minus)
+tally_status admm_update_bias(admm *a, admm_layer *l, double scale,
+                              const tally_real *minus)
 {
-    return move_biases(a, (admm_layers){&l, 1}, scale, minus);
-}
-
-tally_status admm_move_all_weights(admm *a, admm_layers layers, double scale)
-{
-    return move_weights(a, layers, scale, NULL, false);
-}
-
-tally_status admm_move_all_biases(admm *a, admm_layers layers)
-{
-    return move_biases(a, layers, 1, NULL);
+    admm_solve_for(a, "b", l);
+    return admm_move_biases(a, (admm_layers){&l, 1}, scale, minus);
 }
 
 /* ---- z of a hidden layer ---- */
@@ -367,6 +360,15 @@ void admm_solve_hidden(const admm *a, admm_layer *l, const tally_real *q,
                        admm_prox prox)
 {
     admm_solve_rows(l, q, prox, (tally_span){0, a->n});
+}
+
+void admm_update_z(admm *a, admm_layer *l, double scale, const tally_real *minus)
+{
+    admm_solve_for(a, "z", l);
+    if (l->index == a->count)
+        admm_solve_output(a, l, scale, minus);
+    else
+        admm_solve_hidden(a, l, l->p_above, (admm_prox){0, 0});
 }
 
 /* ---- the terms of the objective ---- */

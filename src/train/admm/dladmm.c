@@ -38,33 +38,6 @@ static double weight_of(const admm *a, const admm_layer *l)
     return l->u ? a->scalars->rho : a->scalars->nu;
 }
 
-static tally_status update_a(admm *a, admm_layer *l)
-{
-    admm_solve_for(a, "a", l);
-    return admm_move_activation(a, l, weight_of(a, l + 1), l[1].u);
-}
-
-static tally_status update_w(admm *a, admm_layer *l)
-{
-    admm_solve_for(a, "W", l);
-    return admm_move_weights(a, l, weight_of(a, l), l->u, true);
-}
-
-static tally_status update_b(admm *a, admm_layer *l)
-{
-    admm_solve_for(a, "b", l);
-    return admm_move_bias(a, l, weight_of(a, l), l->u);
-}
-
-static void update_z(admm *a, admm_layer *l)
-{
-    admm_solve_for(a, "z", l);
-    if (l->u)
-        admm_solve_output(a, l, a->scalars->rho, l->u);
-    else
-        admm_solve_hidden(a, l, l->p_above, (admm_prox){0, 0});
-}
-
 static void update_u(const admm *a, admm_layer *l)
 {
     tally_real rho = (tally_real)a->scalars->rho;
@@ -83,10 +56,10 @@ static tally_status sweep_backward(admm *a)
     for (size_t i = a->count; i-- > 0;) {
         admm_layer *l = &a->layers[i];
 
-        if (!l->u) TALLY_TRY(update_a(a, l));
-        update_z(a, l);
-        TALLY_TRY(update_b(a, l));
-        TALLY_TRY(update_w(a, l));
+        if (!l->u) TALLY_TRY(admm_move_activation(a, l, weight_of(a, l + 1), l[1].u));
+        admm_update_z(a, l, a->scalars->rho, l->u);
+        TALLY_TRY(admm_update_bias(a, l, weight_of(a, l), l->u));
+        TALLY_TRY(admm_update_weights(a, l, weight_of(a, l), l->u, true));
     }
     return TALLY_OK;
 }
@@ -96,10 +69,10 @@ static tally_status sweep_forward(admm *a)
     for (size_t i = 0; i < a->count; i++) {
         admm_layer *l = &a->layers[i];
 
-        TALLY_TRY(update_w(a, l));
-        TALLY_TRY(update_b(a, l));
-        update_z(a, l);
-        if (!l->u) TALLY_TRY(update_a(a, l));
+        TALLY_TRY(admm_update_weights(a, l, weight_of(a, l), l->u, true));
+        TALLY_TRY(admm_update_bias(a, l, weight_of(a, l), l->u));
+        admm_update_z(a, l, a->scalars->rho, l->u);
+        if (!l->u) TALLY_TRY(admm_move_activation(a, l, weight_of(a, l + 1), l[1].u));
         if (l->u && a->o->check)
             TALLY_TRY(admm_check_output(a, l, a->scalars->rho, l->u));
     }

@@ -93,7 +93,7 @@ static tally_status accelerate(admm *a, admm_layer *l, block b, bool feasible)
 
 static tally_status move_w(admm *a, admm_layer *l)
 {
-    return admm_move_weights(a, l, a->scalars->rho, NULL, true);
+    return admm_move_weights(a, (admm_layers){&l, 1}, a->scalars->rho, NULL, true);
 }
 
 static tally_status update_w(admm *a, admm_layer *l)
@@ -101,12 +101,6 @@ static tally_status update_w(admm *a, admm_layer *l)
     admm_solve_for(a, "W", l);
     return accelerate(a, l, (block){l->w, l->old_w, l->last_w, l->in * l->out, move_w},
                       true);
-}
-
-static tally_status update_b(admm *a, admm_layer *l)
-{
-    admm_solve_for(a, "b", l);
-    return admm_move_bias(a, l, 1, NULL);
 }
 
 /* The ends of { z : f(z) <= top } and { z : f(z) >= bottom }; f does not fall. */
@@ -203,7 +197,7 @@ static tally_status iterate(admm *a, uint64_t iteration)
         admm_layer *l = &a->layers[i];
 
         TALLY_TRY(update_w(a, l));
-        TALLY_TRY(update_b(a, l));
+        TALLY_TRY(admm_update_bias(a, l, 1, NULL));
         update_z(a, l);
         if (i + 1 < a->count) TALLY_TRY(update_a(a, l, l + 1));
     }

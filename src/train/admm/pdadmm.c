@@ -135,13 +135,13 @@ static tally_status update_p(admm *a, admm_layers layers)
 
 static tally_status update_w(admm *a, admm_layers layers)
 {
-    TALLY_TRY(admm_move_all_weights(a, layers, a->scalars->nu));
+    TALLY_TRY(admm_move_weights(a, layers, a->scalars->nu, NULL, false));
     return admm_check_step(a, layers.at[0], 'W');
 }
 
 static tally_status update_b(admm *a, admm_layers layers)
 {
-    TALLY_TRY(admm_move_all_biases(a, layers));
+    TALLY_TRY(admm_move_biases(a, layers, 1, NULL));
     return admm_check_step(a, layers.at[0], 'b');
 }
 

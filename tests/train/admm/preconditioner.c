@@ -117,9 +117,9 @@ static tally_status take_one_step(tally_comm *c, void *context)
     begin(&s, c);
     admm_layer *l = &s.a.layers[LAYERS - 1];
 
-    expect_ok(admm_move_all_biases(&s.a, (admm_layers){&l, 1}));
+    expect_ok(admm_move_biases(&s.a, (admm_layers){&l, 1}, 1, NULL));
     memcpy(from, l->w, l->out * (l->in + 1) * sizeof *from);
-    expect_ok(admm_move_all_weights(&s.a, (admm_layers){&l, 1}, s.o.nu));
+    expect_ok(admm_move_weights(&s.a, (admm_layers){&l, 1}, s.o.nu, NULL, false));
     const double before = objective_at(&s.a, l, from, 0),
                  after = objective_at(&s.a, l, from, 1);
 
