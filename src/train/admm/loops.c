@@ -101,13 +101,6 @@ static void add_columns(admm_size s, size_t columns, const tally_real *restrict 
 
 /* ---- values ---- */
 
-static void add(size_t count, tally_real factor, const tally_real *restrict d,
-                tally_real *restrict x)
-{
-    for (size_t i = 0; i < count; i++)
-        x[i] += factor * d[i];
-}
-
 static void residual(admm_size s, tally_real scale, const tally_real *restrict y,
                      const tally_real *restrict b, const tally_real *restrict z,
                      tally_real *restrict r)
@@ -187,15 +180,7 @@ static void solve(admm_size s, admm_branch f, const tally_real *y, const tally_r
         }
 }
 
-/* ---- the constraint p = q of pdADMM ---- */
-
-static void pull(size_t count, tally_real rho, admm_cut c, tally_real *restrict g)
-{
-    const tally_real *restrict p = c.p, *restrict q = c.q, *restrict u = c.u;
-
-    for (size_t i = 0; i < count; i++)
-        g[i] += u[i] + rho * (p[i] - q[i]);
-}
+/* ---- q of pdADMM ---- */
 
 static void agree(size_t count, admm_weights w, admm_sides s, tally_real *restrict q)
 {
@@ -203,13 +188,6 @@ static void agree(size_t count, admm_weights w, admm_sides s, tally_real *restri
 
     for (size_t i = 0; i < count; i++)
         q[i] = (w.rho * p[i] + u[i] + w.nu * f[i]) / (w.rho + w.nu);
-}
-
-static void climb(size_t count, tally_real rho, const tally_real *restrict p,
-                  const tally_real *restrict q, tally_real *restrict u)
-{
-    for (size_t i = 0; i < count; i++)
-        u[i] += rho * (p[i] - q[i]);
 }
 
 /* ---- on all threads: the loops that callers run on whole matrices ---- */
@@ -243,7 +221,8 @@ static void add_range(const void *context, size_t first, size_t end)
 {
     const operands c = *(const operands *)context;
 
-    add(end - first, c.factor, c.x + first, c.result + first);
+    for (size_t i = first; i < end; i++)
+        c.result[i] += c.factor * c.x[i];
 }
 
 static void shared_add(size_t count, tally_real factor, const tally_real *d,
@@ -272,8 +251,8 @@ static void pull_range(const void *context, size_t first, size_t end)
 {
     const operands c = *(const operands *)context;
 
-    pull(end - first, c.factor, (admm_cut){c.x + first, c.y + first, c.z + first},
-         c.result + first);
+    for (size_t i = first; i < end; i++)
+        c.result[i] += c.z[i] + c.factor * (c.x[i] - c.y[i]);
 }
 
 static void shared_pull(size_t count, tally_real rho, admm_cut c, tally_real *g)
@@ -285,7 +264,8 @@ static void climb_range(const void *context, size_t first, size_t end)
 {
     const operands c = *(const operands *)context;
 
-    climb(end - first, c.factor, c.x + first, c.y + first, c.result + first);
+    for (size_t i = first; i < end; i++)
+        c.result[i] += c.factor * (c.x[i] - c.y[i]);
 }
 
 static void shared_climb(size_t count, tally_real rho, const tally_real *p,
