@@ -30,10 +30,8 @@ tally_status bilevel_cg(bilevel_problem *p, tally_real *by)
                            .context = p,
                            .tolerance = p->tolerance,
                            .most = p->products};
-    tally_score ignored = {0};
 
-    TALLY_TRY(bilevel_gradient(p, p->w, p->zero_u, p->validation, p->v, &ignored));
-    TALLY_TRY(bilevel_sum(p, p->v));
+    TALLY_TRY(bilevel_gradient(p, p->w, p->zero_u, p->validation, p->v));
     memset(p->q, 0, p->length * sizeof *p->q);
     TALLY_TRY(tally_cg(&system, p->v, p->q, p->path));
     TALLY_TRY(bilevel_hessian_product(p, p->w, p->q, p->v, by));

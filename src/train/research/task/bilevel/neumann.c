@@ -8,25 +8,22 @@
  *
  * Work: a gradient, and K products with H. */
 
+#include "kernels/linalg/solver.h"
 #include "train/research/task/bilevel/problem.h"
 
 #include <string.h>
 
 tally_status bilevel_neumann(bilevel_problem *p, tally_real *by)
 {
-    tally_real rate = (tally_real)p->rate, *product = p->path;
-    tally_score ignored = {0};
+    tally_real *product = p->path;
 
-    TALLY_TRY(bilevel_gradient(p, p->w, p->zero_u, p->validation, p->v, &ignored));
-    TALLY_TRY(bilevel_sum(p, p->v));
+    TALLY_TRY(bilevel_gradient(p, p->w, p->zero_u, p->validation, p->v));
     memset(p->q, 0, p->length * sizeof *p->q);
     for (size_t j = 0; j < p->products; j++) {
-        for (size_t i = 0; i < p->length; i++)
-            p->q[i] += rate * p->v[i];
+        tally_linear_add(p->length, p->rate, p->v, p->q);
         if (j + 1 == p->products) break;
         TALLY_TRY(bilevel_hessian_product(p, p->w, p->v, product, by));
-        for (size_t i = 0; i < p->length; i++)
-            p->v[i] -= rate * product[i];
+        tally_linear_add(p->length, -p->rate, product, p->v);
     }
     TALLY_TRY(bilevel_hessian_product(p, p->w, p->q, product, by));
     for (size_t i = 0; i < p->classes; i++)

@@ -159,11 +159,19 @@ tally_status bilevel_training_gradient(bilevel_problem *p, const tally_real *w,
     return run_gradient(p, &p->training, w, p->u, s, g, score);
 }
 
-tally_status bilevel_gradient(bilevel_problem *p, const tally_real *w,
-                              const tally_real *u, tally_samples s, tally_real *g,
-                              tally_score *score)
+static tally_status sum_over_ranks(const bilevel_problem *p, tally_real *v)
 {
-    return run_gradient(p, p->exact.plan ? &p->exact : &p->training, w, u, s, g, score);
+    const tally_peers *peers = p->train.peers;
+
+    return peers ? peers->add(peers->context, v, p->length) : TALLY_OK;
+}
+
+tally_status bilevel_gradient(bilevel_problem *p, const tally_real *w,
+                              const tally_real *u, tally_samples s, tally_real *g)
+{
+    TALLY_TRY(run_gradient(p, p->exact.plan ? &p->exact : &p->training, w, u, s, g,
+                           &(tally_score){0}));
+    return sum_over_ranks(p, g);
 }
 
 tally_status bilevel_value(bilevel_problem *p, const tally_real *w, tally_samples s,
@@ -174,13 +182,6 @@ tally_status bilevel_value(bilevel_problem *p, const tally_real *w, tally_sample
         .input = {[NET_WEIGHTS] = w}, .output = {[SCORED] = &scored}, .score = score};
 
     return custom_plan_run(&p->values, &p->net, p->f, s, &pass);
-}
-
-tally_status bilevel_sum(const bilevel_problem *p, tally_real *v)
-{
-    const tally_peers *peers = p->train.peers;
-
-    return peers ? peers->add(peers->context, v, p->length) : TALLY_OK;
 }
 
 tally_status bilevel_hessian_product(bilevel_problem *p, const tally_real *w,
@@ -195,7 +196,7 @@ tally_status bilevel_hessian_product(bilevel_problem *p, const tally_real *w,
     memset(y, 0, p->length * sizeof *y);
     memset(by, 0, p->classes * sizeof *by);
     TALLY_TRY(custom_plan_run(&p->hessian, &p->net, p->f, p->train, &pass));
-    TALLY_TRY(bilevel_sum(p, y));
+    TALLY_TRY(sum_over_ranks(p, y));
     for (size_t i = 0; i < p->length; i++)
         y[i] += decay * x[i];
     return TALLY_OK;

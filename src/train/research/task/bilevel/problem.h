@@ -36,12 +36,12 @@ tally_status bilevel_open(bilevel_problem *p, custom_specs specs, size_t batch,
                           size_t points);
 void bilevel_close(bilevel_problem *p);
 
-/* g <- the part of these samples in the gradient by w, without the decay.  Local. */
+/* g <- the gradient by w, without the decay, summed over the ranks that take this step together.
+ * Collective over these. */
 tally_status bilevel_gradient(bilevel_problem *p, const tally_real *w,
-                              const tally_real *u, tally_samples s, tally_real *g,
-                              tally_score *score);
+                              const tally_real *u, tally_samples s, tally_real *g);
 
-/* g <- the training gradient of these samples at p->u, but in the precision of the run.
+/* g <- the part of these samples in that gradient at p->u, but in the precision of the run.
  * Local. */
 tally_status bilevel_training_gradient(bilevel_problem *p, const tally_real *w,
                                        tally_samples s, tally_real *g,
@@ -50,9 +50,6 @@ tally_status bilevel_training_gradient(bilevel_problem *p, const tally_real *w,
 /* Adds the plain loss of these samples to *score.  Local. */
 tally_status bilevel_value(bilevel_problem *p, const tally_real *w, tally_samples s,
                            tally_score *score);
-
-/* v <- its sum over the ranks that take this step together.  Collective over these. */
-tally_status bilevel_sum(const bilevel_problem *p, tally_real *v);
 
 /* y <- the Hessian of G by w at a point, times x; by[0..classes) <- this rank's part of the
  * derivative of <x, dG/dw> by u.  Collective as above. */

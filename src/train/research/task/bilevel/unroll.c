@@ -9,6 +9,7 @@
  * It need not begin where dG/dw is 0.  Work: K gradients and K products with H.  Memory: the
  * weights after each step. */
 
+#include "kernels/linalg/solver.h"
 #include "train/research/task/bilevel/problem.h"
 
 #include <string.h>
@@ -18,10 +19,8 @@ static tally_status step(bilevel_problem *p, size_t k)
     const tally_real *from = p->path + k * p->length;
     tally_real *to = p->path + (k + 1) * p->length, rate = (tally_real)p->rate,
                decay = (tally_real)p->decay;
-    tally_score ignored = {0};
 
-    TALLY_TRY(bilevel_gradient(p, from, p->u, p->train, to, &ignored));
-    TALLY_TRY(bilevel_sum(p, to));
+    TALLY_TRY(bilevel_gradient(p, from, p->u, p->train, to));
     for (size_t i = 0; i < p->length; i++)
         to[i] = from[i] - rate * (to[i] + decay * from[i]);
     return TALLY_OK;
@@ -29,16 +28,14 @@ static tally_status step(bilevel_problem *p, size_t k)
 
 tally_status bilevel_unroll(bilevel_problem *p, tally_real *by)
 {
-    tally_real rate = (tally_real)p->rate, *part = p->q; /* of by; product behind it */
+    tally_real *part = p->q; /* of by; product behind it */
     size_t steps = p->products;
-    tally_score ignored = {0};
 
     memcpy(p->path, p->w, p->length * sizeof *p->w);
     for (size_t k = 0; k < steps; k++)
         TALLY_TRY(step(p, k));
     TALLY_TRY(bilevel_gradient(p, p->path + steps * p->length, p->zero_u, p->validation,
-                               p->v, &ignored));
-    TALLY_TRY(bilevel_sum(p, p->v));
+                               p->v));
     memset(by, 0, p->classes * sizeof *by);
     for (size_t k = steps; k-- > 0;) {
         /* What comes after w[k] is done with. */
@@ -46,10 +43,8 @@ tally_status bilevel_unroll(bilevel_problem *p, tally_real *by)
 
         TALLY_TRY(
             bilevel_hessian_product(p, p->path + k * p->length, p->v, product, part));
-        for (size_t i = 0; i < p->classes; i++)
-            by[i] -= rate * part[i];
-        for (size_t i = 0; i < p->length; i++)
-            p->v[i] -= rate * product[i];
+        tally_linear_add(p->classes, -p->rate, part, by);
+        tally_linear_add(p->length, -p->rate, product, p->v);
     }
     return TALLY_OK;
 }

@@ -68,11 +68,10 @@ static double solve(fixture *t)
 
     memset(t->w, 0, sizeof t->w);
     for (int step = 0; step < STEPS; step++) {
-        expect_ok(bilevel_gradient(&t->p, t->w, t->u, t->p.train, g, &score));
+        expect_ok(bilevel_gradient(&t->p, t->w, t->u, t->p.train, g));
         for (size_t i = 0; i < n; i++)
             t->w[i] -= (g[i] + (tally_real)0.1 * t->w[i]) / 2;
     }
-    score = (tally_score){0};
     expect_ok(bilevel_value(&t->p, t->w, t->p.validation, &score));
     return score.loss_sum / (double)score.count;
 }
