@@ -210,18 +210,13 @@ static void begin_test(tally_objective *f)
 static tally_status log_test(tally_objective *f, tally_comm *c, metric_writer out)
 {
     const meta_objective *m = f->inner;
-    size_t points = m->adapter.steps + 1;
-    TALLY_SCOPED double *sums = tally_allocate(points, sizeof *sums);
     char name[64];
 
-    if (!sums) return TALLY_FAIL(MEMORY, "no memory for %zu losses", points);
-    for (size_t k = 0; k < points; k++)
-        sums[k] = m->curve[k];
-    TALLY_TRY(tally_fold_doubles(c, sums, points));
-    for (size_t k = 0; k < points; k++) {
+    TALLY_TRY(tally_fold_doubles(c, m->curve, m->adapter.steps + 1));
+    for (size_t k = 0; k <= m->adapter.steps; k++) {
         snprintf(name, sizeof name, "adapted/loss/%zu", k);
         TALLY_TRY(
-            out.write(out.context, name, sums[k] / (double)f->source->test_count));
+            out.write(out.context, name, m->curve[k] / (double)f->source->test_count));
     }
     return TALLY_OK;
 }
