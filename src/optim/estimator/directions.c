@@ -42,11 +42,10 @@ void estimator_directions_close(tally_estimator *e)
     free(d);
 }
 
-/* u[i] <- an independent random sign. */
-static void draw_signs(uint64_t seed, uint64_t step, size_t number, size_t n,
-                       tally_real *u)
+void estimator_draw_signs(uint64_t seed, tally_purpose purpose, uint64_t step,
+                          uint64_t first, size_t n, tally_real *u)
 {
-    uint64_t bits[64], first = (uint64_t)number << 40;
+    uint64_t bits[64];
     const size_t most = 64 * sizeof bits / sizeof *bits;
     tally_real signs[16][4]; /* of four bits */
 
@@ -55,8 +54,7 @@ static void draw_signs(uint64_t seed, uint64_t step, size_t number, size_t n,
     for (size_t i = 0; i < n; i += most, first += 64) {
         size_t here = n - i < most ? n - i : most;
 
-        tally_random_run(seed, TALLY_FOR_DIRECTIONS, step, first, (here + 63) / 64,
-                         bits);
+        tally_random_run(seed, purpose, step, first, (here + 63) / 64, bits);
         for (size_t k = 0; k + 4 <= here; k += 4)
             memcpy(u + i + k, signs[bits[k / 64] >> k % 64 & 15], sizeof *signs);
         for (size_t k = here - here % 4; k < here; k++)
@@ -71,7 +69,8 @@ void estimator_directions_draw(const tally_estimator *e, uint64_t step, size_t n
     if (e->direct)
         e->direct(e->context, step, number, d->u);
     else
-        draw_signs(e->seed, step, number, e->of->layout.length, d->u);
+        estimator_draw_signs(e->seed, TALLY_FOR_DIRECTIONS, step,
+                             (uint64_t)number << 40, e->of->layout.length, d->u);
 }
 
 tally_status estimator_directions_estimate(tally_estimator *e,

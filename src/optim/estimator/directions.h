@@ -12,6 +12,7 @@
 #include "tally/estimator.h"
 
 #include "base/allocation.h"
+#include "kernels/random/random.h"
 
 /* The `inner` of these estimators. */
 typedef struct estimator_directions {
@@ -27,6 +28,10 @@ typedef struct estimator_directions {
  * running statistics and is no network, since only its gradient updates them. */
 tally_status estimator_directions_open(tally_estimator *e, uint64_t count);
 void estimator_directions_close(tally_estimator *e);
+
+/* u[0..n) <- independent random signs, 64 from each random number, starting at index `first`. */
+void estimator_draw_signs(uint64_t seed, tally_purpose purpose, uint64_t step,
+                          uint64_t first, size_t n, tally_real *u);
 
 /* d->u <- direction `number` of a step. */
 void estimator_directions_draw(const tally_estimator *e, uint64_t step, size_t number);

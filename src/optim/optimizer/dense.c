@@ -2,6 +2,7 @@
 
 #include "optim/optimizer/dense.h"
 
+#include "kernels/vector/arrays.h"
 #include "kernels/vector/dot.h"
 #include "kernels/vector/ranges.h"
 
@@ -66,10 +67,8 @@ void tally_dense_times(const tally_rule *r, double sign, const tally_real *v,
 
 void tally_dense_direction(tally_rule *r, const tally_real *g, tally_real *d)
 {
-    if (*(const double *)r->state.at[0] > 0) {
+    if (*(const double *)r->state.at[0] > 0)
         tally_dense_times(r, -1, g, d);
-        return;
-    }
-    for (size_t i = 0; i < r->layout->length; i++)
-        d[i] = -g[i];
+    else
+        tally_vector_scale(-1, g, r->layout->length, d);
 }

@@ -11,6 +11,7 @@
 
 #include "base/scalar.h"
 #include "comm/tags.h"
+#include "kernels/vector/arrays.h"
 
 static void add_tensor(pipeline_tied *t, tally_arena *arena, const tally_net *net,
                        const net_tie *tie, bool is_own)
@@ -86,12 +87,6 @@ tally_status pipeline_tied_begin(pipeline_tied *t, const tally_real *w, bool tra
     return TALLY_OK;
 }
 
-static void add(const tally_real *restrict v, size_t n, tally_real *restrict sum)
-{
-    for (size_t i = 0; i < n; i++)
-        sum[i] += v[i];
-}
-
 tally_status pipeline_tied_end(pipeline_tied *t, tally_real *g)
 {
     for (tied_tensor *x = t->at; g && x < t->at + t->count; x++)
@@ -99,7 +94,8 @@ tally_status pipeline_tied_end(pipeline_tied *t, tally_real *g)
     for (tied_tensor *x = t->at; x < t->at + t->count; x++) {
         TALLY_TRY(pipeline_message_wait(&x->weights));
         TALLY_TRY(pipeline_message_wait(&x->gradient));
-        if (g && x->is_own) add(x->received, x->span.count, g + x->span.first);
+        if (g && x->is_own)
+            tally_vector_add(1, x->received, x->span.count, g + x->span.first);
     }
     return TALLY_OK;
 }

@@ -17,6 +17,7 @@
 #include "kernels/linalg/orthogonalize.h"
 #include "kernels/linalg/symmetric.h"
 #include "kernels/machine/isa.h"
+#include "kernels/vector/arrays.h"
 #include "kernels/vector/dot.h"
 
 #include <assert.h>
@@ -67,11 +68,7 @@ static tally_status allocate(probe_lanczos *l, tally_surface *s, size_t steps)
 /* q <- q / length */
 static void normalize(tally_real *q, size_t n, double length)
 {
-    const tally_real factor = (tally_real)(1 / length);
-
-    if (!(length > 0)) return;
-    for (size_t i = 0; i < n; i++)
-        q[i] *= factor;
+    if (length > 0) tally_vector_scale((tally_real)(1 / length), q, n, q);
 }
 
 /* Orthogonalizes r against q_1, ..., q_count and returns its squared norm, which was

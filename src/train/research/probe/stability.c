@@ -10,6 +10,7 @@
  * the first bound to 2 (1 + beta).  Cost: `steps` Hessian-vector products; for s, 10
  * times two products with each of `samples` samples. */
 
+#include "kernels/linalg/solver.h"
 #include "train/research/probe/lanczos.h"
 #include "train/research/probe/probe.h"
 #include "train/research/probe/surface.h"
@@ -40,13 +41,6 @@ typedef struct spread {
     tally_real *mean, *scratch, *twice; /* H v; two vectors */
 } spread;
 
-static void add(size_t n, double times, const tally_real *restrict u,
-                tally_real *restrict v)
-{
-    for (size_t i = 0; i < n; i++)
-        v[i] += (tally_real)times * u[i];
-}
-
 static tally_status times(void *context, const tally_real *v, tally_real *product)
 {
     const spread *x = context;
@@ -61,15 +55,15 @@ static tally_status times(void *context, const tally_real *v, tally_real *produc
         tally_samples one = tally_surface_part(s, i, 1);
 
         TALLY_TRY(tally_hessian_product(s->f, s->w, one, v, x->scratch));
-        add(n, weight, x->scratch, x->mean);
+        tally_linear_add(n, weight, x->scratch, x->mean);
         TALLY_TRY(tally_hessian_product(s->f, s->w, one, x->scratch, x->twice));
-        add(n, weight, x->twice, product);
+        tally_linear_add(n, weight, x->twice, product);
     }
     TALLY_TRY(tally_surface_add(s, x->mean));
     tally_samples all = tally_surface_part(s, mine.first, mine.count);
     all.weight = weight;
     TALLY_TRY(tally_hessian_product(s->f, s->w, all, x->mean, x->scratch));
-    add(n, -1, x->scratch, product);
+    tally_linear_add(n, -1, x->scratch, product);
     return tally_surface_add(s, product);
 }
 

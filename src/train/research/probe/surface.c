@@ -12,6 +12,7 @@
 
 #include "base/system/memory.h"
 #include "kernels/random/random.h"
+#include "optim/estimator/directions.h"
 #include "train/common/learner/oracle.h"
 
 #include <stdlib.h>
@@ -125,15 +126,5 @@ tally_status tally_surface_curve(tally_surface *s, const tally_real *v,
 
 void tally_surface_signs(const tally_surface *s, uint64_t number, tally_real *v)
 {
-    uint64_t bits[64];
-    const size_t most = 64 * sizeof bits / sizeof *bits, n = s->f->layout.length;
-
-    for (size_t i = 0; i < n; i += most) {
-        size_t here = n - i < most ? n - i : most;
-
-        tally_random_run(s->seed, TALLY_FOR_PROBES, number, i / 64, (here + 63) / 64,
-                         bits);
-        for (size_t k = 0; k < here; k++)
-            v[i + k] = (tally_real)(1 - 2 * (int)(bits[k / 64] >> k % 64 & 1));
-    }
+    estimator_draw_signs(s->seed, TALLY_FOR_PROBES, number, 0, s->f->layout.length, v);
 }

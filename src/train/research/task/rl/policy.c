@@ -131,22 +131,9 @@ static tally_status roles(tally_run *run)
 /* "32x32" -> two sizes. */
 static tally_status read_hidden(const char *text, tally_sizes *hidden)
 {
-    typedef struct widths {
-        tally_sizes hidden;
-    } widths;
+    static const tally_option option = {.kind = TALLY_SIZES, .range = "[1, 65536]"};
 
-    static const tally_option option[] = {
-        TALLY_OPTION(SIZES, widths, hidden, "none", "[1, 65536]", ""), TALLY_END};
-    static const tally_about about = {.options = option,
-                                      .options_size = sizeof(widths)};
-    char pair[600];
-    void *opened;
-
-    snprintf(pair, sizeof pair, "hidden=%s", text);
-    TALLY_TRY(tally_options_open("trainer policy", &about, pair, &opened));
-    *hidden = ((const widths *)opened)->hidden;
-    tally_options_close(&about, opened);
-    return TALLY_OK;
+    return tally_option_set("trainer policy", &option, "hidden", hidden, text);
 }
 
 /* "trainer.rate=0.1 trainer.episodes=20" -> options with these, the others as ever. */
