@@ -2,8 +2,6 @@
  *
  * The gradient has two parts: a row set, and the dense tensors behind the table. */
 
-#include "train/synchronous/row_step.h"
-
 #include "base/declaration.h"
 #include "model/sparse/working_set.h"
 #include "optim/rows/row_update.h"
@@ -13,6 +11,7 @@
 #include "train/common/learner/byzantine.h"
 #include "train/common/learner/shared_weights.h"
 #include "train/common/loop/shared_batch.h"
+#include "train/synchronous/synchronous.h"
 
 #include <stdlib.h>
 #include <string.h>

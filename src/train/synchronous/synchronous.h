@@ -8,4 +8,7 @@
 /* Collective. */
 tally_status synchronous_train(tally_run *run, train_speed speed);
 
+/* row_step.c: the same for a learner that updates rows. */
+tally_status row_step_train(tally_run *run, train_speed speed);
+
 #endif
