@@ -25,15 +25,13 @@ static onnx_value tabulate(onnx_graph *g, size_t rows, size_t columns,
     return onnx_constant(g, NULL, rows ? 2 : 1, rows ? shape : &columns, v);
 }
 
-static float one(size_t row, size_t column, size_t unused)
+static float one(size_t, size_t, size_t)
 {
-    (void)row, (void)column, (void)unused;
     return 1;
 }
 
-static float minus_index(size_t row, size_t column, size_t unused)
+static float minus_index(size_t, size_t column, size_t)
 {
-    (void)row, (void)unused;
     return -(float)column;
 }
 
@@ -119,9 +117,7 @@ static onnx_value split(onnx_translator *t, const heads *h, onnx_value qkv, size
     onnx_graph *g = t->out;
     onnx_value x = onnx_slice(g, qkv, 1, first * h->width, count * h->width);
 
-    if (part == QUERIES)
-        x = onnx_binary(g, "Mul", x,
-                        onnx_scalar(g, tally_attend_scale(h->o, h->width)));
+    if (part == QUERIES) x = onnx_with(g, "Mul", x, tally_attend_scale(h->o, h->width));
     x = onnx_reshape(g, x, 4, (int64_t[]){-1, positions, (int64_t)count, width});
     x = onnx_permute(g, x, 4, (int64_t[]){0, 2, 1, 3});
     if (rotates) x = rotate(t, h, x);
@@ -154,7 +150,6 @@ static bool is_rotary(const tally_node *n, const heads *h)
 
 bool onnx_write_attend(onnx_translator *t, tally_node *n)
 {
-    const onnx_attribute last_axis[] = {onnx_int("axis", 3), {0}};
     const tally_attend_options *o = n->options;
     heads h = {o, n->shape.size[1], n->shape.size[2] / o->heads,
                tally_attend_kv_heads(o)};
@@ -172,12 +167,11 @@ bool onnx_write_attend(onnx_translator *t, tally_node *n)
         onnx_binary(g, "MatMul", q, onnx_permute(g, k, 4, (int64_t[]){0, 1, 3, 2}));
 
     if (o->cap > 0) {
-        y = onnx_binary(g, "Mul", y, onnx_scalar(g, 1 / o->cap));
-        y = onnx_binary(g, "Mul", onnx_apply(g, "Tanh", 1, &y, NULL),
-                        onnx_scalar(g, o->cap));
+        y = onnx_with(g, "Mul", y, 1 / o->cap);
+        y = onnx_binary(g, "Mul", onnx_unary(g, "Tanh", y), onnx_scalar(g, o->cap));
     }
     if (!o->bidirectional) y = onnx_binary(g, "Add", y, causal_mask(t, &h));
-    y = onnx_binary(g, "MatMul", onnx_apply(g, "Softmax", 1, &y, last_axis), v);
+    y = onnx_binary(g, "MatMul", onnx_along(g, "Softmax", 3, 1, &y), v);
     if (h.kv_heads < o->heads) y = onnx_reshape(g, y, 4, by_head);
     y = onnx_permute(g, y, 4, (int64_t[]){0, 2, 1, 3});
     y = onnx_reshape(g, y, 2, (int64_t[]){-1, (int64_t)n->shape.size[2]});

@@ -23,28 +23,11 @@ typedef struct encoder {
     onnx_value zero;
 } encoder;
 
-static onnx_value with(onnx_graph *g, const char *type, onnx_value x, double constant)
-{
-    return onnx_binary(g, type, x, onnx_scalar(g, constant));
-}
-
-static onnx_value cast(onnx_graph *g, onnx_value x, size_t type)
-{
-    return onnx_apply(g, "Cast", 1, &x, (onnx_attribute[]){onnx_int("to", type), {0}});
-}
-
 /* 1 or 0. */
 static onnx_value compare(onnx_graph *g, const char *type, onnx_value x,
                           double constant)
 {
-    return cast(g, with(g, type, x, constant), ONNX_FLOAT);
-}
-
-static onnx_value clip(onnx_graph *g, onnx_value x, double min, double max)
-{
-    return onnx_apply(g, "Clip", 3,
-                      (onnx_value[]){x, onnx_scalar(g, min), onnx_scalar(g, max)},
-                      NULL);
+    return onnx_cast(g, onnx_with(g, type, x, constant), ONNX_FLOAT);
 }
 
 static void add(encoder *e, size_t width, onnx_value index, onnx_value value)
@@ -57,7 +40,7 @@ static void add(encoder *e, size_t width, onnx_value index, onnx_value value)
 /* An index outside the width sets no feature. */
 static void add_one_hot(encoder *e, size_t width, onnx_value index)
 {
-    const onnx_value inside = clip(e->g, index, 0, (double)width - 1);
+    const onnx_value inside = onnx_clip(e->g, index, 0, (double)width - 1);
 
     add(e, width, inside, onnx_is_zero(e->g, onnx_binary(e->g, "Sub", index, inside)));
 }
@@ -94,14 +77,14 @@ static void add_category(encoder *e, const tally_column *c, onnx_value x)
 
     if (c->has_indicator) x = impute(g, x, missing);
     if (c->is_unknown_missing)
-        x = choose(g, with(g, "Less", x, 0), onnx_scalar(g, missing), x);
+        x = choose(g, onnx_with(g, "Less", x, 0), onnx_scalar(g, missing), x);
     if (has_empty_word(c))
-        x = choose(g, with(g, "Less", x, (double)c->words.count), x,
+        x = choose(g, onnx_with(g, "Less", x, (double)c->words.count), x,
                    onnx_scalar(g, missing));
     if (c->buckets)
         x = onnx_binary(
             g, "Add", x,
-            with(g, "Mul", compare(g, "Less", x, 0), (double)c->words.count + 1));
+            onnx_with(g, "Mul", compare(g, "Less", x, 0), (double)c->words.count + 1));
     add_one_hot(e, c->words.count + c->buckets + c->has_indicator, x);
 }
 
@@ -122,13 +105,14 @@ static tally_status find_level(onnx_graph *g, const tally_labels *l, onnx_value 
     onnx_value at = zero;
 
     for (size_t step = size / 2; step; step /= 2) {
-        const onnx_value next = with(g, "Add", at, (double)step);
+        const onnx_value next = onnx_with(g, "Add", at, (double)step);
         const onnx_value there =
-            onnx_binary(g, "Gather", levels, cast(g, next, ONNX_INT64));
+            onnx_binary(g, "Gather", levels, onnx_cast(g, next, ONNX_INT64));
 
         at = choose(g, onnx_binary(g, "Greater", there, level), at, next);
     }
-    const onnx_value found = onnx_binary(g, "Gather", levels, cast(g, at, ONNX_INT64));
+    const onnx_value found =
+        onnx_binary(g, "Gather", levels, onnx_cast(g, at, ONNX_INT64));
 
     *index = choose(g, onnx_binary(g, "Equal", found, level), at,
                     onnx_scalar(g, (double)l->count));
@@ -148,7 +132,7 @@ static tally_status add_level(encoder *e, const tally_column *c, onnx_value x)
         index = onnx_apply(g, "Mod", 2,
                            (onnx_value[]){size, onnx_scalar(g, (double)c->buckets)},
                            (onnx_attribute[]){onnx_int("fmod", 1), {0}});
-        index = choose(g, with(g, "Less", size, TALLY_LEVEL_LIMIT), index,
+        index = choose(g, onnx_with(g, "Less", size, TALLY_LEVEL_LIMIT), index,
                        onnx_scalar(g, -1));
     } else
         TALLY_TRY(find_level(g, &c->words, level, e->zero, &index));
@@ -166,7 +150,7 @@ static tally_status add_number(encoder *e, const tally_column *c, onnx_value raw
                          : x);
     if (c->has_levels) TALLY_TRY(add_level(e, c, raw));
     if (c->has_indicator)
-        add(e, 1, e->zero, cast(e->g, onnx_unary(e->g, "IsNaN", x), ONNX_FLOAT));
+        add(e, 1, e->zero, onnx_cast(e->g, onnx_unary(e->g, "IsNaN", x), ONNX_FLOAT));
     return TALLY_OK;
 }
 
@@ -180,19 +164,20 @@ static void add_term(encoder *e, const tally_date_term *t, onnx_value hours,
         add(e, 1, e->zero, onnx_is_zero(g, present));
         return;
     }
-    const onnx_value u = with(g, "Div", with(g, "Sub", hours, t->origin), t->unit);
+    const onnx_value u =
+        onnx_with(g, "Div", onnx_with(g, "Sub", hours, t->origin), t->unit);
 
     if (t->kind == TALLY_DATE_PERIOD) {
         add_one_hot(e, t->width, onnx_unary(g, "Floor", u));
     } else if (t->kind == TALLY_DATE_CYCLE) {
-        const onnx_value cycles = onnx_unary(g, "Floor", with(g, "Div", u, width));
+        const onnx_value cycles = onnx_unary(g, "Floor", onnx_with(g, "Div", u, width));
         const onnx_value rest = onnx_binary(g, "Sub", onnx_unary(g, "Floor", u),
-                                            with(g, "Mul", cycles, width));
+                                            onnx_with(g, "Mul", cycles, width));
 
-        add(e, t->width, clip(g, rest, 0, width - 1), present);
+        add(e, t->width, onnx_clip(g, rest, 0, width - 1), present);
     } else {
-        const onnx_value y =
-            t->kind == TALLY_DATE_WAVE ? onnx_unary(g, "Cos", u) : clip(g, u, -1, 1);
+        const onnx_value y = t->kind == TALLY_DATE_WAVE ? onnx_unary(g, "Cos", u)
+                                                        : onnx_clip(g, u, -1, 1);
 
         add(e, 1, e->zero, onnx_binary(g, "Mul", y, present));
     }
@@ -277,7 +262,7 @@ onnx_value onnx_mark_missing(onnx_graph *g, const tally_schema *schema, onnx_val
 {
     for (size_t k = 0; k < schema->count; k++)
         if (schema->column[k].kind == TALLY_NUMBER && takes_missing(&schema->column[k]))
-            return choose(g, with(g, "Less", x, MISSING_NUMBER * 0.99),
+            return choose(g, onnx_with(g, "Less", x, MISSING_NUMBER * 0.99),
                           onnx_scalar(g, (double)NAN), x);
     return x;
 }
@@ -311,7 +296,6 @@ bool onnx_needs_entries(const tally_schema *schema)
 tally_status onnx_encode_columns(onnx_graph *g, const tally_schema *schema,
                                  onnx_value raw, onnx_value x, onnx_sparse *entries)
 {
-    const onnx_attribute axis[] = {onnx_int("axis", 1), {0}};
     const size_t count = tally_schema_entries(schema);
     TALLY_SCOPED onnx_value *nodes = tally_allocate(2 * count, sizeof *nodes);
     TALLY_SCOPED int64_t *offset = tally_allocate(count + 1, sizeof *offset);
@@ -336,10 +320,10 @@ tally_status onnx_encode_columns(onnx_graph *g, const tally_schema *schema,
                 column));
     }
     const onnx_value index =
-        cast(g, onnx_apply(g, "Concat", count, e.index, axis), ONNX_INT64);
+        onnx_cast(g, onnx_along(g, "Concat", 1, count, e.index), ONNX_INT64);
 
     entries->indices = onnx_binary(g, "Add", index, onnx_integers(g, count, offset));
-    entries->values = onnx_apply(g, "Concat", count, e.value, axis);
+    entries->values = onnx_along(g, "Concat", 1, count, e.value);
     return TALLY_OK;
 }
 
@@ -350,7 +334,6 @@ onnx_value onnx_scatter_entries(onnx_graph *g, const onnx_sparse *entries,
     const onnx_value zeros = onnx_binary(
         g, "Expand", column, onnx_integers(g, 2, (int64_t[]){1, (int64_t)features}));
 
-    return onnx_apply(g, "ScatterElements", 3,
-                      (onnx_value[]){zeros, entries->indices, entries->values},
-                      (onnx_attribute[]){onnx_int("axis", 1), {0}});
+    return onnx_along(g, "ScatterElements", 1, 3,
+                      (onnx_value[]){zeros, entries->indices, entries->values});
 }

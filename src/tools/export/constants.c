@@ -63,7 +63,8 @@ static void compute(onnx_translator *t, tally_node *y)
         if (i < y->operands || t->g->status) continue;
         onnx_entry *e = onnx_entry_of(t, n);
         if (!t->g->status)
-            e->folded = tally_allocate(values[i].count, sizeof *e->folded);
+            e->folded =
+                tally_arena_allocate(&t->memory, values[i].count, sizeof *e->folded);
         values[i].at = e->folded;
         if (!e->folded)
             tally_graph_refuse(t->g, TALLY_MEMORY, "no memory for %zu values",

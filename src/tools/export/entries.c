@@ -24,7 +24,7 @@ onnx_entry *onnx_entry_of(onnx_translator *t, tally_node *n)
 
     if (!tally_array_reserve(&t->entries, &t->capacity, t->g->count,
                              sizeof(onnx_entry *)))
-        e = calloc(1, sizeof *e);
+        e = tally_arena_allocate(&t->memory, 1, sizeof *e);
     if (!e) {
         tally_graph_refuse(t->g, TALLY_MEMORY, "no memory for node %zu", n->number);
         return &t->failed;
@@ -36,10 +36,7 @@ onnx_entry *onnx_entry_of(onnx_translator *t, tally_node *n)
 
 void onnx_translator_close(onnx_translator *t)
 {
-    for (size_t i = 0; i < t->capacity; i++) {
-        if (t->entries[i]) free(t->entries[i]->folded);
-        free(t->entries[i]);
-    }
+    tally_arena_free(&t->memory);
     free(t->entries);
 }
 

@@ -115,40 +115,34 @@ static tally_status read_python_labels(const tally_inference *m, json_t **labels
     return TALLY_OK;
 }
 
+/* names: separated by spaces. */
+static void copy_keys(json_t *to, const json_t *from, const char *names)
+{
+    tally_substring rest = {names, strlen(names)}, name;
+
+    while (tally_substring_next(&rest, &name))
+        json_object_setn_new(to, name.at, name.length,
+                             json_copy(json_object_getn(from, name.at, name.length)));
+}
+
 static tally_status describe(const tally_inference *m, char **text)
 {
-    static const char *const needed[] = {"data",  "model", "loss",     "compute",
-                                         "batch", "seed",  "validate", "base_hash"};
-    /* These tell which samples the model has been trained on. */
-    static const char *const split[] = {"held_out", "blocks", "validates", "files"};
     const json_t *options = json_object_get(m->description, "options");
     json_t *labels = NULL;
 
     TALLY_TRY(read_python_labels(m, &labels));
     json_t *kept = json_object();
 
-    for (size_t i = 0; i < sizeof needed / sizeof *needed; i++) {
-        json_t *value = json_object_get(options, needed[i]);
-
-        if (value) json_object_set_new(kept, needed[i], json_copy(value));
-    }
-    if (m->heads.kind != TALLY_HEADS_PLAIN) { /* they decide the size of the output */
-        json_object_set_new(kept, "trainer",
-                            json_copy(json_object_get(options, "trainer")));
-        json_object_set_new(kept, "task", json_copy(json_object_get(options, "task")));
-    }
+    copy_keys(kept, options, "data model loss compute batch seed validate base_hash");
+    if (m->heads.kind != TALLY_HEADS_PLAIN) /* they decide the size of the output */
+        copy_keys(kept, options, "trainer task");
     json_auto_t *json = json_pack("{s:O, s:o, s:i}", "format",
                                   json_object_get(m->description, "format"), "options",
                                   kept, TALLY_TORCH_ORDER_KEY, TALLY_TORCH_ORDER);
 
-    for (size_t i = 0; i < sizeof split / sizeof *split; i++) {
-        json_t *value = json_object_get(m->description, split[i]);
-
-        if (value) json_object_set_new(json, split[i], json_copy(value));
-    }
-    if (json_object_get(json, "blocks"))
-        json_object_set_new(kept, "shards",
-                            json_copy(json_object_get(options, "shards")));
+    /* These tell which samples the model has been trained on. */
+    copy_keys(json, m->description, "held_out blocks validates files");
+    if (json_object_get(json, "blocks")) copy_keys(kept, options, "shards");
     json_object_set_new(json, "python_labels", labels);
     TALLY_TRY(portable_description(json));
     return json ? tally_checked_json_print(json, text)

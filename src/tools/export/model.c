@@ -84,7 +84,7 @@ static tally_status apply_asinh(onnx_graph *g, const tally_input_encoding *e,
 static tally_status one_hot(const tally_inference *m, onnx_graph *g, onnx_value *x)
 {
     const size_t columns = m->info.column_count, features = m->source.features;
-    float *copy = calloc((columns + 3) * features, sizeof *copy);
+    TALLY_SCOPED float *copy = tally_allocate((columns + 3) * features, sizeof *copy);
 
     if (!copy) return TALLY_FAIL(MEMORY, "no memory for %zu features", features);
     float *shift = copy + columns * features, *is_category = shift + features,
@@ -105,7 +105,6 @@ static tally_status one_hot(const tally_inference *m, onnx_graph *g, onnx_value 
     hot = onnx_binary(g, "Mul", hot, onnx_constant(g, NULL, 1, &features, is_category));
     *x = onnx_binary(g, "Mul", *x, onnx_constant(g, NULL, 1, &features, is_number));
     *x = onnx_binary(g, "Add", *x, hot);
-    free(copy);
     return TALLY_OK;
 }
 
@@ -227,12 +226,9 @@ static tally_status write_network(const tally_inference *m, onnx_graph *g,
 /* The class probabilities, as tally_probabilities computes them. */
 static onnx_value probabilities(const tally_inference *m, onnx_graph *g, onnx_value x)
 {
-    const onnx_attribute last_axis[] = {onnx_int("axis", 1), {0}};
-
     if (!tally_spec_provides(&tally_loss_family, m->run.options->loss, "regression"))
-        return onnx_apply(g, "Softmax", 1, &x, last_axis);
-    return onnx_apply(g, "Clip", 3,
-                      (onnx_value[]){x, onnx_scalar(g, 0), onnx_scalar(g, 1)}, NULL);
+        return onnx_along(g, "Softmax", 1, 1, &x);
+    return onnx_clip(g, x, 0, 1);
 }
 
 /* The prediction in the unit of the target column. */
@@ -241,8 +237,7 @@ static onnx_value prediction(const tally_inference *m, onnx_graph *g, onnx_value
     const tally_column *target = &m->table.target;
 
     if (target->kind != TALLY_NUMBER) return x;
-    x = onnx_binary(g, "Mul", x, onnx_scalar(g, target->by));
-    return onnx_binary(g, "Add", x, onnx_scalar(g, target->from));
+    return onnx_with(g, "Add", onnx_with(g, "Mul", x, target->by), target->from);
 }
 
 static void write_output(const tally_inference *m, onnx_graph *g, onnx_value x)
@@ -271,7 +266,7 @@ tally_status export_onnx(const tally_inference *m, const export_metadata *metada
                                  TALLY_DESCRIPTION_KEY,
                                  metadata->description,
                                  NULL};
-    onnx_graph g = {.scope = "input"};
+    __attribute__((cleanup(onnx_close))) onnx_graph g = {.scope = "input"};
     onnx_sparse sparse = {0};
     onnx_value x = {0};
 
@@ -283,15 +278,13 @@ tally_status export_onnx(const tally_inference *m, const export_metadata *metada
             target->name);
     const tally_pretrained *p = tally_net_of(&m->logits.net)->pretrained;
     const bool reads_texts = m->kind == TALLY_INPUT_LABELED_TEXT;
-    tally_status status = reads_texts ? TALLY_OK : write_input(m, &g, &sparse, &x);
     onnx_texts texts;
 
     if (reads_texts)
         x = onnx_text_inputs(&g, p && p->config.backbone.segments > 1, &texts);
-    if (!status)
-        status = write_network(m, &g, reads_texts ? &texts : NULL, &sparse, &x);
-    if (!status) write_output(m, &g, x);
-    if (!status) status = onnx_write(&g, path, pairs);
-    onnx_close(&g);
-    return status;
+    else
+        TALLY_TRY(write_input(m, &g, &sparse, &x));
+    TALLY_TRY(write_network(m, &g, reads_texts ? &texts : NULL, &sparse, &x));
+    write_output(m, &g, x);
+    return onnx_write(&g, path, pairs);
 }

@@ -134,6 +134,31 @@ onnx_value onnx_binary(onnx_graph *g, const char *type, onnx_value a, onnx_value
     return onnx_apply(g, type, 2, (onnx_value[]){a, b}, NULL);
 }
 
+onnx_value onnx_with(onnx_graph *g, const char *type, onnx_value x, double number)
+{
+    return onnx_binary(g, type, x, onnx_scalar(g, number));
+}
+
+onnx_value onnx_along(onnx_graph *g, const char *type, size_t axis, size_t count,
+                      const onnx_value *x)
+{
+    return onnx_apply(g, type, count, x,
+                      (onnx_attribute[]){onnx_int("axis", axis), {0}});
+}
+
+onnx_value onnx_cast(onnx_graph *g, onnx_value x, size_t element)
+{
+    return onnx_apply(g, "Cast", 1, &x,
+                      (onnx_attribute[]){onnx_int("to", element), {0}});
+}
+
+onnx_value onnx_clip(onnx_graph *g, onnx_value x, double min, double max)
+{
+    return onnx_apply(g, "Clip", 3,
+                      (onnx_value[]){x, onnx_scalar(g, min), onnx_scalar(g, max)},
+                      NULL);
+}
+
 onnx_value onnx_affine(onnx_graph *g, onnx_value x, onnx_value w, onnx_value b)
 {
     const onnx_attribute transposed[] = {onnx_int("transB", 1), {0}};
@@ -145,8 +170,8 @@ onnx_value onnx_affine(onnx_graph *g, onnx_value x, onnx_value w, onnx_value b)
 onnx_value onnx_is_zero(onnx_graph *g, onnx_value x)
 {
     x = onnx_unary(g, "Abs", x);
-    x = onnx_binary(g, "Mul", x, onnx_scalar(g, -1));
-    return onnx_unary(g, "Relu", onnx_binary(g, "Add", x, onnx_scalar(g, 1)));
+    x = onnx_with(g, "Mul", x, -1);
+    return onnx_unary(g, "Relu", onnx_with(g, "Add", x, 1));
 }
 
 /* ---- constants ---- */
@@ -267,11 +292,6 @@ onnx_value onnx_list_input(onnx_graph *g, const char *name, int element,
                            const char *axis)
 {
     return add_value_info(g, GRAPH_INPUT, name, element, axis, 1, &(size_t){0});
-}
-
-onnx_value onnx_token_input(onnx_graph *g, const char *name)
-{
-    return onnx_list_input(g, name, ONNX_INT64, "tokens");
 }
 
 void onnx_output(onnx_graph *g, onnx_value x, const char *name, size_t dimensions,

@@ -46,6 +46,15 @@ onnx_value onnx_apply(onnx_graph *g, const char *type, size_t count,
 onnx_value onnx_unary(onnx_graph *g, const char *type, onnx_value x);
 onnx_value onnx_binary(onnx_graph *g, const char *type, onnx_value a, onnx_value b);
 
+/* The second operand is a number. */
+onnx_value onnx_with(onnx_graph *g, const char *type, onnx_value x, double number);
+
+/* An operator with the attribute "axis". */
+onnx_value onnx_along(onnx_graph *g, const char *type, size_t axis, size_t count,
+                      const onnx_value *x);
+onnx_value onnx_cast(onnx_graph *g, onnx_value x, size_t element);
+onnx_value onnx_clip(onnx_graph *g, onnx_value x, double min, double max);
+
 /* x w^T + b. */
 onnx_value onnx_affine(onnx_graph *g, onnx_value x, onnx_value w, onnx_value b);
 
@@ -78,9 +87,6 @@ void onnx_output(onnx_graph *g, onnx_value x, const char *name, size_t dimension
 /* An input of an element type, batch × an axis of any size with that name. */
 onnx_value onnx_list_input(onnx_graph *g, const char *name, int element,
                            const char *axis);
-
-/* An input of 64-bit integers, batch × tokens. */
-onnx_value onnx_token_input(onnx_graph *g, const char *name);
 
 /* Writes the graph as a model, with metadata: key, text, key, text, ..., NULL. */
 tally_status onnx_write(onnx_graph *g, const char *path, const char *const *metadata);

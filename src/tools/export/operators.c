@@ -131,10 +131,7 @@ static onnx_value batch_size(onnx_translator *t)
 
 bool onnx_write_row_count(onnx_translator *t, tally_node *n)
 {
-    const onnx_attribute to[] = {onnx_int("to", ONNX_FLOAT), {0}};
-    const onnx_value count = batch_size(t);
-
-    return onnx_set(t, n, onnx_apply(t->out, "Cast", 1, &count, to), ONNX_PLAIN);
+    return onnx_set(t, n, onnx_cast(t->out, batch_size(t), ONNX_FLOAT), ONNX_PLAIN);
 }
 
 bool onnx_write_spread(onnx_translator *t, tally_node *n)

@@ -7,11 +7,10 @@
 #include "graph/op/attend.h"
 #include "tools/export/translate.h"
 
-static onnx_value cast(onnx_graph *g, onnx_value x, size_t type)
+/* An input of 64-bit integers, batch × tokens. */
+static onnx_value token_input(onnx_graph *g, const char *name)
 {
-    const onnx_attribute to[] = {onnx_int("to", type), {0}};
-
-    return onnx_apply(g, "Cast", 1, &x, to);
+    return onnx_list_input(g, name, ONNX_INT64, "tokens");
 }
 
 static onnx_value as_column(onnx_graph *g, onnx_value x)
@@ -23,20 +22,19 @@ onnx_value onnx_text_inputs(onnx_graph *g, bool has_segments, onnx_texts *texts)
 {
     const onnx_attribute exclusive[] = {onnx_int("exclusive", 1), {0}};
     const onnx_attribute axes[] = {onnx_ints("axes", 2, (int64_t[]){1, 2}), {0}};
-    const onnx_value ids = onnx_token_input(g, "input_ids");
-    const onnx_value mask = cast(g, onnx_token_input(g, "attention_mask"), ONNX_FLOAT);
-    onnx_value x = cast(g, ids, ONNX_FLOAT);
+    const onnx_value ids = token_input(g, "input_ids");
+    const onnx_value mask = onnx_cast(g, token_input(g, "attention_mask"), ONNX_FLOAT);
+    onnx_value x = onnx_cast(g, ids, ONNX_FLOAT);
 
     if (has_segments) {
         const onnx_value segments =
-            cast(g, onnx_token_input(g, "token_type_ids"), ONNX_FLOAT);
+            onnx_cast(g, token_input(g, "token_type_ids"), ONNX_FLOAT);
 
-        x = onnx_binary(
-            g, "Add", x,
-            onnx_binary(g, "Mul", segments, onnx_scalar(g, TALLY_SECOND_SEGMENT)));
+        x = onnx_binary(g, "Add", x,
+                        onnx_with(g, "Mul", segments, TALLY_SECOND_SEGMENT));
     }
-    const onnx_value penalty = onnx_binary(
-        g, "Mul", onnx_binary(g, "Sub", mask, onnx_scalar(g, 1)), onnx_scalar(g, 1e9));
+    const onnx_value penalty =
+        onnx_binary(g, "Mul", onnx_with(g, "Sub", mask, 1), onnx_scalar(g, 1e9));
 
     texts->shape = onnx_unary(g, "Shape", ids);
     texts->mask = onnx_apply(g, "Unsqueeze", 1, &penalty, axes);
@@ -50,17 +48,15 @@ onnx_value onnx_text_inputs(onnx_graph *g, bool has_segments, onnx_texts *texts)
 static onnx_value by_text(onnx_translator *t, onnx_value x, size_t count,
                           const int64_t *sizes)
 {
-    const onnx_attribute first_axis[] = {onnx_int("axis", 0), {0}};
     const onnx_value parts[] = {t->texts->shape, onnx_integers(t->out, count, sizes)};
 
-    return onnx_binary(t->out, "Reshape", x,
-                       onnx_apply(t->out, "Concat", 2, parts, first_axis));
+    return onnx_binary(t->out, "Reshape", x, onnx_along(t->out, "Concat", 0, 2, parts));
 }
 
 bool onnx_write_token_lookup(onnx_translator *t, tally_node *n)
 {
-    const onnx_value index =
-        cast(t->out, onnx_get_reshaped(t, n->x[0], 1, (int64_t[]){-1}), ONNX_INT64);
+    const onnx_value index = onnx_cast(
+        t->out, onnx_get_reshaped(t, n->x[0], 1, (int64_t[]){-1}), ONNX_INT64);
 
     return onnx_set(
         t, n, onnx_binary(t->out, "Gather", onnx_get(t, n->x[1], ONNX_PLAIN), index),
@@ -69,22 +65,19 @@ bool onnx_write_token_lookup(onnx_translator *t, tally_node *n)
 
 bool onnx_write_first_rows(onnx_translator *t, tally_node *n)
 {
-    const onnx_attribute token_axis[] = {onnx_int("axis", 1), {0}};
-
     if (!t->texts) return false;
     const onnx_value x = by_text(t, onnx_get(t, n->x[0], ONNX_MATRIX), 1,
                                  (int64_t[]){(int64_t)n->shape.size[1]});
 
-    return onnx_set(t, n,
-                    onnx_apply(t->out, "Gather", 2,
-                               (onnx_value[]){x, onnx_index(t->out, 0)}, token_axis),
-                    ONNX_PLAIN);
+    return onnx_set(
+        t, n,
+        onnx_along(t->out, "Gather", 1, 2, (onnx_value[]){x, onnx_index(t->out, 0)}),
+        ONNX_PLAIN);
 }
 
 bool onnx_write_text_attention(onnx_translator *t, tally_node *n)
 {
     static const int64_t by_head[] = {0, 2, 1, 3}, transposed[] = {0, 2, 3, 1};
-    const onnx_attribute last_axis[] = {onnx_int("axis", 3), {0}};
     const tally_attend_options *o = n->options;
     const size_t all = n->shape.size[2], width = all / o->heads;
     onnx_graph *g = t->out;
@@ -99,11 +92,10 @@ bool onnx_write_text_attention(onnx_translator *t, tally_node *n)
                                by_text(t, onnx_slice(g, qkv, 1, i * all, all), 2,
                                        (int64_t[]){(int64_t)o->heads, (int64_t)width}),
                                4, i == 1 ? transposed : by_head);
-    onnx_value y =
-        onnx_binary(g, "Mul", part[0], onnx_scalar(g, tally_attend_scale(o, width)));
+    onnx_value y = onnx_with(g, "Mul", part[0], tally_attend_scale(o, width));
 
     y = onnx_binary(g, "Add", onnx_binary(g, "MatMul", y, part[1]), t->texts->mask);
-    y = onnx_binary(g, "MatMul", onnx_apply(g, "Softmax", 1, &y, last_axis), part[2]);
+    y = onnx_binary(g, "MatMul", onnx_along(g, "Softmax", 3, 1, &y), part[2]);
     y = onnx_reshape(g, onnx_permute(g, y, 4, by_head), 2,
                      (int64_t[]){-1, (int64_t)all});
     return onnx_set(t, n, y, ONNX_MATRIX);

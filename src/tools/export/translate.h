@@ -13,6 +13,7 @@
 #ifndef TALLY_TOOLS_EXPORT_TRANSLATE_H
 #define TALLY_TOOLS_EXPORT_TRANSLATE_H
 
+#include "base/allocation.h"
 #include "graph/graph.h"
 #include "graph/op/op.h"
 #include "run/weights/torch.h"
@@ -30,7 +31,7 @@ typedef enum onnx_layout {
 /* What is known of one node. */
 typedef struct onnx_entry {
     bool is_constant;       /* it does not depend on the samples */
-    tally_real *folded;     /* owned; the values of a constant that has been computed */
+    tally_real *folded;     /* the values of a constant that has been computed */
     tally_node *definition; /* of an operation without a writer, once it is expanded */
     bool is_written;
     onnx_value first;        /* the ONNX value that was written for it, */
@@ -62,7 +63,8 @@ struct onnx_translator {
     const onnx_texts *texts; /* NULL unless the samples are packed tokens */
     onnx_entry **entries;    /* owned; by node number; NULL: not visited */
     size_t capacity;
-    onnx_entry failed; /* stands in for all entries after an error */
+    tally_arena memory; /* owns each entry and its folded values */
+    onnx_entry failed;  /* stands in for all entries after an error */
 };
 
 /* A translator from g to out, which it borrows, as it does the tensors. */

@@ -19,16 +19,17 @@ static void warn(tally_inference *m, const char *text, const char *reason)
                       used ? "; " : "", text, reason);
 }
 
-static tally_status use_chat_of_run(export_chat *c, tally_inference *m,
-                                    tally_chat *chat)
+static tally_status use_chat_of_run(export_chat *c, tally_inference *m)
 {
-    TALLY_TRY(tally_chat_open(chat, &m->tokens, NULL));
-    if (!chat->is_models) {
+    __attribute__((cleanup(tally_chat_close))) tally_chat chat = {0};
+
+    TALLY_TRY(tally_chat_open(&chat, &m->tokens, NULL));
+    if (!chat.is_models) {
         c->is_changed = true;
-        if (json_object_set_new(c->templates, "default", json_string(chat->jinja)) != 0)
+        if (json_object_set_new(c->templates, "default", json_string(chat.jinja)) != 0)
             return TALLY_FAIL(MEMORY, "no memory for a chat template");
     }
-    if (tally_chat_find_ends(chat, &c->ends) == TALLY_OK) return TALLY_OK;
+    if (tally_chat_find_ends(&chat, &c->ends) == TALLY_OK) return TALLY_OK;
     warn(m, "the export may not stop at the end of an answer, since ",
          tally_error_sentence());
     tally_error_clear();
@@ -38,7 +39,6 @@ static tally_status use_chat_of_run(export_chat *c, tally_inference *m,
 tally_status export_chat_open(export_chat *c, tally_inference *m)
 {
     const tally_tokens *t = &m->tokens;
-    tally_chat chat = {0};
 
     *c = (export_chat){
         tally_chat_templates_of(t),
@@ -50,10 +50,7 @@ tally_status export_chat_open(export_chat *c, tally_inference *m)
     if (!*t->chat_format || (!t->chat_was_named && json_object_size(c->templates) &&
                              strcmp(t->chat_format, "plain") == 0))
         return TALLY_OK;
-    const tally_status status = use_chat_of_run(c, m, &chat);
-
-    tally_chat_close(&chat);
-    return status;
+    return use_chat_of_run(c, m);
 }
 
 void export_chat_close(export_chat *c)

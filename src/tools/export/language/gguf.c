@@ -403,18 +403,15 @@ tally_status export_gguf(const language_model *lm, tally_stored_type type,
                          const char *path)
 {
     gguf g = {.lm = lm, .d = &lm->hf->config.decoder, .type = type};
-    tally_vocabulary vocabulary = {0};
-    tally_file file = {0};
-    tally_status status = choose_architecture(&g);
+    __attribute__((cleanup(tally_vocabulary_close))) tally_vocabulary vocabulary = {0};
+    __attribute__((cleanup(tally_file_close))) tally_file file = {0};
 
-    if (!status) status = tally_vocabulary_open(&vocabulary, &lm->m->tokens);
-    if (!status && !vocabulary.score && lm->m->tokens.adds_space)
-        status = TALLY_FAIL(
+    TALLY_TRY(choose_architecture(&g));
+    TALLY_TRY(tally_vocabulary_open(&vocabulary, &lm->m->tokens));
+    if (!vocabulary.score && lm->m->tokens.adds_space)
+        return TALLY_FAIL(
             UNSUPPORTED,
             "llama.cpp has no byte-level BPE with add_prefix_space; use --format hf");
-    if (!status) status = tally_file_create(&file, path);
-    if (!status) status = write_file(&g, &vocabulary, &file);
-    tally_file_close(&file);
-    tally_vocabulary_close(&vocabulary);
-    return status;
+    TALLY_TRY(tally_file_create(&file, path));
+    return write_file(&g, &vocabulary, &file);
 }

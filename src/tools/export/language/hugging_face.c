@@ -42,24 +42,19 @@ static json_t *describe(const language_model *lm)
 static tally_status write_config(const language_model *lm, tally_stored_type type,
                                  const char *folder)
 {
-    json_t *json = lm->hf->dir ? NULL : describe(lm);
+    json_auto_t *json = lm->hf->dir ? NULL : describe(lm);
 
     if (lm->hf->dir) TALLY_TRY(export_read_json(lm->hf->dir, "config.json", &json));
     json_object_del(json, "auto_map"); /* the code that it names is not copied */
-    tally_status status = TALLY_OK;
 
     if (tally_pretrained_classifies(lm->hf))
-        status = export_classifier_files(lm, json, folder);
+        TALLY_TRY(export_classifier_files(lm, json, folder));
     else
         json_object_set_new(json, "tie_word_embeddings",
                             json_boolean(lm->hf->config.decoder.tied));
-    if (status) {
-        json_decref(json);
-        return status;
-    }
     json_object_set_new(json, "dtype", json_string(dtypes[type].torch));
     json_object_set_new(json, "torch_dtype", json_string(dtypes[type].torch));
-    return export_json(folder, "config.json", json);
+    return export_json(folder, "config.json", json_incref(json));
 }
 
 /* Generation also stops at the end of a turn. */
@@ -154,27 +149,18 @@ static tally_status write_tensors(const language_model *lm, tally_stored_type ty
     return tally_file_finish(f);
 }
 
-static tally_status write_weights(const language_model *lm, tally_stored_type type,
-                                  const char *folder)
-{
-    char path[TALLY_PATH_MOST];
-    tally_file file = {0};
-
-    TALLY_TRY(tally_path(path, "%s/model.safetensors", folder));
-    tally_status status = tally_file_create(&file, path);
-
-    if (!status) status = write_tensors(lm, type, &file);
-    tally_file_close(&file);
-    return status;
-}
-
 tally_status export_hugging_face(const language_model *lm, tally_stored_type type,
                                  const char *folder)
 {
+    __attribute__((cleanup(tally_file_close))) tally_file file = {0};
+    char path[TALLY_PATH_MOST];
+
     TALLY_TRY(write_config(lm, type, folder));
     if (!tally_pretrained_classifies(lm->hf)) {
         TALLY_TRY(write_generation_config(lm, folder));
         TALLY_TRY(export_tokenizer(lm, folder));
     }
-    return write_weights(lm, type, folder);
+    TALLY_TRY(tally_path(path, "%s/model.safetensors", folder));
+    TALLY_TRY(tally_file_create(&file, path));
+    return write_tensors(lm, type, &file);
 }

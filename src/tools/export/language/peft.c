@@ -89,24 +89,20 @@ static tally_status write_weights(const language_model *lm, const adapter_tensor
                                   const char *folder)
 {
     char path[TALLY_PATH_MOST], hash[TALLY_BASE_HASH_MOST];
-    tally_file file = {0};
+    __attribute__((cleanup(tally_file_close))) tally_file file = {0};
 
     snprintf(hash, sizeof hash, "%016" PRIx64, tally_pretrained_hash(lm->hf));
     model_link_add(hash, lm->hf->dir);
     TALLY_TRY(tally_path(path, "%s/adapter_model.safetensors", folder));
-    tally_status status = tally_file_create(&file, path);
-
-    if (!status)
-        status = tally_safetensors_write(
-            &file, a->arrays, a->count,
-            (const char *[]){"format", "pt", "base_hash", hash, NULL});
-    for (const tally_pretrained_tensor *t = a->whole;
-         !status && t < a->whole + a->whole_count; t++)
-        status = language_model_write(
-            lm, t, (tensor_form){TALLY_STORED_F32, t->transposed}, &file);
-    if (!status) status = tally_file_finish(&file);
-    tally_file_close(&file);
-    return status;
+    TALLY_TRY(tally_file_create(&file, path));
+    TALLY_TRY(tally_safetensors_write(
+        &file, a->arrays, a->count,
+        (const char *[]){"format", "pt", "base_hash", hash, NULL}));
+    for (const tally_pretrained_tensor *t = a->whole; t < a->whole + a->whole_count;
+         t++)
+        TALLY_TRY(language_model_write(
+            lm, t, (tensor_form){TALLY_STORED_F32, t->transposed}, &file));
+    return tally_file_finish(&file);
 }
 
 static tally_status append_modules(const language_model *lm, const bool *selected,

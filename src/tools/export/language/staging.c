@@ -78,16 +78,13 @@ static tally_status write_and_rename(const language_model *lm, const export_requ
 
 tally_status export_language_model(tally_inference *m, const export_request *r)
 {
-    language_model lm;
-    tally_status status = language_model_open(&lm, m);
+    __attribute__((cleanup(language_model_close))) language_model lm = {0};
 
-    if (!status && tally_pretrained_classifies(lm.hf) &&
-        r->format != EXPORT_HUGGING_FACE)
-        status = TALLY_FAIL(
+    TALLY_TRY(language_model_open(&lm, m));
+    if (tally_pretrained_classifies(lm.hf) && r->format != EXPORT_HUGGING_FACE)
+        return TALLY_FAIL(
             UNSUPPORTED,
             "%s is a classifier; export it with --format hf or as .onnx, which merge an adapter",
             m->path);
-    if (!status) status = write_and_rename(&lm, r);
-    language_model_close(&lm);
-    return status;
+    return write_and_rename(&lm, r);
 }

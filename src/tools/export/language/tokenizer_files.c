@@ -117,21 +117,17 @@ static json_t *byte_level(bool adds_space)
 
 static tally_status describe_bytes(const tally_tokens *t, json_t **json)
 {
-    tally_vocabulary v = {0};
-    tally_status status = tally_vocabulary_open(&v, t);
+    __attribute__((cleanup(tally_vocabulary_close))) tally_vocabulary v = {0};
 
-    if (!status) {
-        json_t *vocabulary = json_object(), *merges = json_array();
+    TALLY_TRY(tally_vocabulary_open(&v, t));
+    json_t *vocabulary = json_object(), *merges = json_array();
 
-        for (size_t i = 0; i < v.count; i++)
-            json_object_set_new(vocabulary, v.token[i], json_integer((json_int_t)i));
-        for (size_t i = 0; i < v.merges; i++)
-            json_array_append_new(merges, json_string(v.merge[i]));
-        *json =
-            describe(byte_level(t->adds_space), byte_level(false), vocabulary, merges);
-    }
-    tally_vocabulary_close(&v);
-    return status;
+    for (size_t i = 0; i < v.count; i++)
+        json_object_set_new(vocabulary, v.token[i], json_integer((json_int_t)i));
+    for (size_t i = 0; i < v.merges; i++)
+        json_array_append_new(merges, json_string(v.merge[i]));
+    *json = describe(byte_level(t->adds_space), byte_level(false), vocabulary, merges);
+    return TALLY_OK;
 }
 
 static json_t *text_of(const tally_tokens *t, uint32_t token)
