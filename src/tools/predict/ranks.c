@@ -7,6 +7,7 @@
 #include "tally/collective.h"
 
 #include "base/scalar.h"
+#include "comm/collective/blocking.h"
 #include "comm/tags.h"
 
 #include <assert.h>
@@ -69,14 +70,10 @@ static tally_status send_output(predict_ranks *r, char *buffer)
 {
     if (r->spool && fseek(r->spool, 0, SEEK_SET) != 0) return fail_spool();
     for (size_t n = MESSAGE_BYTES; n == MESSAGE_BYTES; r->bytes -= n) {
-        tally_request request = {0};
-
         n = tally_min((size_t)r->bytes, MESSAGE_BYTES);
         if (r->spool && fread(buffer, 1, n, r->spool) != n) return fail_spool();
-        TALLY_TRY(tally_irecv(r->comm, 0, PREDICT_TAG, buffer, 0, &request));
-        TALLY_TRY(tally_wait(r->comm, &request, NULL));
-        TALLY_TRY(tally_isend(r->comm, 0, PREDICT_TAG, buffer, n, &request));
-        TALLY_TRY(tally_wait(r->comm, &request, NULL));
+        TALLY_TRY(tally_receive(r->comm, 0, PREDICT_TAG, buffer, 0));
+        TALLY_TRY(tally_send(r->comm, 0, PREDICT_TAG, buffer, n));
     }
     return r->spool && fseek(r->spool, 0, SEEK_SET) != 0 ? fail_spool() : TALLY_OK;
 }
@@ -86,8 +83,7 @@ static tally_status receive_output(const predict_ranks *r, int from, char *buffe
     for (tally_note note = {.bytes = MESSAGE_BYTES}; note.bytes == MESSAGE_BYTES;) {
         tally_request request = {0};
 
-        TALLY_TRY(tally_isend(r->comm, from, PREDICT_TAG, buffer, 0, &request));
-        TALLY_TRY(tally_wait(r->comm, &request, NULL));
+        TALLY_TRY(tally_send(r->comm, from, PREDICT_TAG, buffer, 0));
         TALLY_TRY(
             tally_irecv(r->comm, from, PREDICT_TAG, buffer, MESSAGE_BYTES, &request));
         TALLY_TRY(tally_wait(r->comm, &request, &note));
@@ -111,11 +107,9 @@ tally_status predict_ranks_collect(predict_ranks *r, tally_status status)
 
 tally_status predict_ranks_sum(const predict_ranks *r, predict_counts *counts)
 {
-    TALLY_SCOPED predict_counts *all =
-        tally_allocate((size_t)r->comm->size, sizeof *all);
+    TALLY_SCOPED predict_counts *all = NULL;
 
-    if (!all) return TALLY_FAIL(MEMORY, "no memory to count the predictions");
-    TALLY_TRY(comm_gather_all(r->comm, counts, sizeof *counts, all));
+    TALLY_TRY(tally_gather_new(r->comm, counts, sizeof *counts, &all));
     *counts = all[0];
     for (int i = 1; i < r->comm->size; i++)
         predict_counts_add(counts, &all[i]);
