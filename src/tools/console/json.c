@@ -70,72 +70,70 @@ static json_t *model_hash(const tally_run *run)
     return hexadecimal(hash);
 }
 
-static int put_bits(json_t *json, const tally_run *run)
+typedef struct member {
+    const char *key; /* NULL ends a list */
+    json_t *value;
+} member;
+
+/* Takes over the values.  Returns nonzero if there was no memory for one. */
+static int put(json_t *json, const member *members)
 {
-    const tally_result *r = &run->result;
-    double test = tally_bits_per_byte(run, TALLY_TEST, r->test_loss),
-           validate = tally_bits_per_byte(run, TALLY_VALIDATE, r->validate_loss);
+    int bad = 0;
 
-    return json_object_set_new(json, "test_bits_per_byte", cli_json_number(test)) |
-           json_object_set_new(json, "validate_bits_per_byte",
-                               cli_json_number(validate));
-}
-
-static int put_regression(json_t *json, const tally_run *run)
-{
-    const tally_result *r = &run->result;
-    tally_regression test = tally_regression_of(run, TALLY_TEST, r->test_loss),
-                     validate =
-                         tally_regression_of(run, TALLY_VALIDATE, r->validate_loss);
-
-    return json_object_set_new(json, "test_rmse", cli_json_number(test.rmse)) |
-           json_object_set_new(json, "test_r2", cli_json_number(test.r2)) |
-           json_object_set_new(json, "validate_rmse", cli_json_number(validate.rmse)) |
-           json_object_set_new(json, "validate_r2", cli_json_number(validate.r2));
-}
-
-static int put_auc(json_t *json, const tally_run *run)
-{
-    return json_object_set_new(json, "test_auc",
-                               cli_json_number(run_auc(run, TALLY_TEST))) |
-           json_object_set_new(json, "validate_auc",
-                               cli_json_number(run_auc(run, TALLY_VALIDATE)));
+    for (const member *m = members; m->key; m++)
+        bad |= json_object_set_new(json, m->key, m->value);
+    return bad;
 }
 
 static int put_result(json_t *json, const tally_result *r)
 {
-    double speed = r->seconds > 0 ? (double)r->samples / r->seconds : (double)NAN;
-    int bad = 0;
+    const double speed = r->seconds > 0 ? (double)r->samples / r->seconds : (double)NAN;
+    const member members[] = {
+        {"test_accuracy",                cli_json_number(r->test_accuracy)             },
+        {"test_loss",                    cli_json_number(r->test_loss)                 },
+        {"validate_accuracy",            cli_json_number(r->validate_accuracy)         },
+        {"validate_loss",                cli_json_number(r->validate_loss)             },
+        {"train_loss",                   cli_json_number(r->train_loss)                },
+        {"seconds",                      cli_json_number(r->seconds)                   },
+        {"steps",                        count(r->steps)                               },
+        {"samples",                      count(r->samples)                             },
+        {"step_ms_median",               cli_json_number(1000 * r->step_median_seconds)},
+        {"samples_per_second",           cli_json_number(speed)                        },
+        {"bytes_sent_per_rank_per_step", cli_json_number(r->bytes_sent_per_step)       },
+        {"bytes_away_per_rank_per_step", cli_json_number(r->bytes_away_per_step)       },
+        {"lost_values",                  count(r->lost_values)                         },
+        {"overlap",                      cli_json_number(r->overlap)                   },
+        {"start_ms",                     cli_json_number(1000 * r->start_seconds)      },
+        {NULL,                           NULL                                          },
+    };
 
-    bad |=
-        json_object_set_new(json, "test_accuracy", cli_json_number(r->test_accuracy));
-    bad |= json_object_set_new(json, "test_loss", cli_json_number(r->test_loss));
-    bad |= json_object_set_new(json, "validate_accuracy",
-                               cli_json_number(r->validate_accuracy));
-    bad |=
-        json_object_set_new(json, "validate_loss", cli_json_number(r->validate_loss));
-    bad |= json_object_set_new(json, "train_loss", cli_json_number(r->train_loss));
-    bad |= json_object_set_new(json, "seconds", cli_json_number(r->seconds));
-    bad |= json_object_set_new(json, "steps", count(r->steps));
-    bad |= json_object_set_new(json, "samples", count(r->samples));
-    bad |= json_object_set_new(json, "step_ms_median",
-                               cli_json_number(1000 * r->step_median_seconds));
-    bad |= json_object_set_new(json, "samples_per_second", cli_json_number(speed));
-    bad |= json_object_set_new(json, "bytes_sent_per_rank_per_step",
-                               cli_json_number(r->bytes_sent_per_step));
-    bad |= json_object_set_new(json, "bytes_away_per_rank_per_step",
-                               cli_json_number(r->bytes_away_per_step));
-    bad |= json_object_set_new(json, "lost_values", count(r->lost_values));
-    bad |= json_object_set_new(json, "overlap", cli_json_number(r->overlap));
-    bad |=
-        json_object_set_new(json, "start_ms", cli_json_number(1000 * r->start_seconds));
-    return bad;
+    return put(json, members);
 }
 
-/* Null without servers. */
-static int put_tally(json_t *json, const char *name, const tally_tale *t, uint64_t n)
+static int put_scores(json_t *json, const tally_run *run)
 {
-    return json_object_set_new(json, name, t ? count(n) : json_null());
+    const tally_result *r = &run->result;
+    const double test_bits = tally_bits_per_byte(run, TALLY_TEST, r->test_loss),
+                 validate_bits =
+                     tally_bits_per_byte(run, TALLY_VALIDATE, r->validate_loss);
+    const tally_regression test = tally_regression_of(run, TALLY_TEST, r->test_loss),
+                           validate = tally_regression_of(run, TALLY_VALIDATE,
+                                                          r->validate_loss);
+    const double test_auc = run_auc(run, TALLY_TEST),
+                 validate_auc = run_auc(run, TALLY_VALIDATE);
+    const member members[] = {
+        {"test_bits_per_byte",     cli_json_number(test_bits)    },
+        {"validate_bits_per_byte", cli_json_number(validate_bits)},
+        {"test_rmse",              cli_json_number(test.rmse)    },
+        {"test_r2",                cli_json_number(test.r2)      },
+        {"validate_rmse",          cli_json_number(validate.rmse)},
+        {"validate_r2",            cli_json_number(validate.r2)  },
+        {"test_auc",               cli_json_number(test_auc)     },
+        {"validate_auc",           cli_json_number(validate_auc) },
+        {NULL,                     NULL                          },
+    };
+
+    return put(json, members);
 }
 
 static json_t *list_staleness(const tally_tale *t)
@@ -170,31 +168,34 @@ static json_t *list_workers(const tally_tale *t)
     return list;
 }
 
-static int put_tale(json_t *json, const tally_tale *t)
+/* All are null without servers. */
+static int put_servers(json_t *json, const tally_tale *t)
 {
     static const tally_tale none;
     const tally_tale *x = t ? t : &none;
-    int bad = 0;
+    const member members[] = {
+        {"updates",               count(t ? tally_server_stats_updates(t) : 0)         },
+        {"pushes",                count(x->pushes)                                     },
+        {"dropped",               count(x->dropped)                                    },
+        {"refused",               count(x->refused)                                    },
+        {"lost_workers",          count(x->lost)                                       },
+        {"returned_workers",      count(x->returned)                                   },
+        {"staleness_max",         count(x->staleness_most)                             },
+        {"lead_max",              count(x->lead_most)                                  },
+        {"bytes_pushed",          count(x->bytes_pushed)                               },
+        {"bytes_replied",         count(x->bytes_replied)                              },
+        {"staleness_mean",        cli_json_number(x->staleness_sum / (double)x->pushes)},
+        {"staleness_mean_remote",
+         json_real(t ? tally_server_stats_remote_staleness(t) : 0)                     },
+        {"server_idle",           json_real(x->idle)                                   },
+        {"staleness",             list_staleness(x)                                    },
+        {"workers",               list_workers(x)                                      },
+        {NULL,                    NULL                                                 },
+    };
+    const int bad = put(json, members);
 
-    bad |= put_tally(json, "updates", t, t ? tally_server_stats_updates(t) : 0);
-    bad |= put_tally(json, "pushes", t, x->pushes);
-    bad |= put_tally(json, "dropped", t, x->dropped);
-    bad |= put_tally(json, "refused", t, x->refused);
-    bad |= put_tally(json, "lost_workers", t, x->lost);
-    bad |= put_tally(json, "returned_workers", t, x->returned);
-    bad |= put_tally(json, "staleness_max", t, x->staleness_most);
-    bad |= put_tally(json, "lead_max", t, x->lead_most);
-    bad |= put_tally(json, "bytes_pushed", t, x->bytes_pushed);
-    bad |= put_tally(json, "bytes_replied", t, x->bytes_replied);
-    bad |= json_object_set_new(json, "staleness_mean",
-                               cli_json_number(x->staleness_sum / (double)x->pushes));
-    bad |= json_object_set_new(json, "staleness_mean_remote",
-                               t ? json_real(tally_server_stats_remote_staleness(t))
-                                 : json_null());
-    bad |=
-        json_object_set_new(json, "server_idle", t ? json_real(t->idle) : json_null());
-    bad |= json_object_set_new(json, "staleness", t ? list_staleness(t) : json_null());
-    bad |= json_object_set_new(json, "workers", t ? list_workers(t) : json_null());
+    for (const member *m = members; !t && m->key; m++)
+        json_object_set(json, m->key, json_null());
     return bad;
 }
 
@@ -217,14 +218,10 @@ static json_t *ledger(const tally_run *run)
     const tally_ledger *l = &run->result.ledger;
     const tally_entry sum[] = {tally_ledger_sum(l, TALLY_NEAR),
                                tally_ledger_sum(l, TALLY_AWAY)};
-    json_t *tensors = json_object();
 
-    if (!l->count) {
-        json_decref(tensors);
-        return json_null();
-    }
+    if (!l->count) return json_null();
     const tally_layout *model = run_model_layout(run);
-    json_t *stages = json_array();
+    json_t *tensors = json_object(), *stages = json_array();
 
     for (size_t t = 0; t < l->count; t++)
         if (t < model->count)
@@ -238,19 +235,22 @@ static json_t *ledger(const tally_run *run)
 
 static int put_facts(json_t *json, const tally_run *run, const cli_facts *facts)
 {
-    int bad = 0;
+    const member members[] = {
+        {"simulated",          json_boolean(facts->simulated)       },
+        {"ranks",              json_integer(facts->ranks)           },
+        {"hosts",              json_integer(facts->hosts)           },
+        {"threads",            json_integer(facts->threads)         },
+        {"peak_rss_mib",       cli_json_number(facts->peak_rss_mib) },
+        {"parameters",         count(cli_stages_parameters(run))    },
+        {"precision",          json_string(TALLY_REAL_DTYPE)        },
+        {"final_weights_xxh3", weights_hash(run)                    },
+        {"final_model_xxh3",   model_hash(run)                      },
+        {"auto",               auto_choice_json(auto_choice_of(run))},
+        {"options",            tally_config_json(run->options)      },
+        {NULL,                 NULL                                 },
+    };
 
-    bad |= json_object_set_new(json, "simulated", json_boolean(facts->simulated));
-    bad |= json_object_set_new(json, "ranks", json_integer(facts->ranks));
-    bad |= json_object_set_new(json, "hosts", json_integer(facts->hosts));
-    bad |= json_object_set_new(json, "threads", json_integer(facts->threads));
-    bad |=
-        json_object_set_new(json, "peak_rss_mib", cli_json_number(facts->peak_rss_mib));
-    bad |= json_object_set_new(json, "parameters", count(cli_stages_parameters(run)));
-    bad |= json_object_set_new(json, "precision", json_string(TALLY_REAL_DTYPE));
-    bad |= json_object_set_new(json, "final_weights_xxh3", weights_hash(run));
-    bad |= json_object_set_new(json, "final_model_xxh3", model_hash(run));
-    return bad;
+    return put(json, members);
 }
 
 tally_status cli_json_result(const tally_run *run, const cli_facts *facts,
@@ -258,15 +258,12 @@ tally_status cli_json_result(const tally_run *run, const cli_facts *facts,
 {
     json_t *object = json_object();
 
-    if (put_result(object, &run->result) || put_bits(object, run) ||
-        put_regression(object, run) | put_auc(object, run) ||
+    if (put_result(object, &run->result) || put_scores(object, run) ||
         json_object_set_new(object, "ledger", ledger(run)) ||
         json_object_set_new(object, "traffic", cli_usage_traffic_json(run)) ||
         json_object_set_new(object, "time", cli_usage_time_json(run)) ||
         json_object_set_new(object, "stages", cli_stages_json(run)) ||
-        put_tale(object, run->result.tale) || put_facts(object, run, facts) ||
-        json_object_set_new(object, "auto", auto_choice_json(auto_choice_of(run))) ||
-        json_object_set_new(object, "options", tally_config_json(run->options))) {
+        put_servers(object, run->result.tale) || put_facts(object, run, facts)) {
         json_decref(object);
         return TALLY_FAIL(MEMORY, "no memory for the result as JSON");
     }
