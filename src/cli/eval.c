@@ -40,12 +40,12 @@ typedef struct job {
 /* Options that decide a score. */
 static bool takes(const char *name)
 {
-    return cli_saved_takes(name) || cli_saved_is_option(name, "adversary");
+    return cli_saved_takes(name) || tally_config_field_is_of(name, "adversary");
 }
 
 static bool inherits(const char *name)
 {
-    return cli_saved_inherits(name) || cli_saved_is_option(name, "adversary");
+    return cli_saved_inherits(name) || tally_config_field_is_of(name, "adversary");
 }
 
 static tally_status read_manifest(job *j, tally_run *run)

@@ -32,7 +32,7 @@ typedef struct job {
 /* The probes that the run itself had are not inherited. */
 static bool takes(const char *name)
 {
-    return cli_saved_takes(name) || cli_saved_is_option(name, "probe");
+    return cli_saved_takes(name) || tally_config_field_is_of(name, "probe");
 }
 
 static tally_status resolve(void *context, tally_run *run)

@@ -4,6 +4,7 @@
 
 #include "tools/console/facts.h"
 
+#include "base/allocation.h"
 #include "base/declaration.h"
 #include "base/system/resident.h"
 #include "comm/comm.h"
@@ -28,18 +29,17 @@ static double peak_rss_mib(void)
 static tally_status look_around(tally_comm *c, cli_facts *facts)
 {
     mine m = {peak_rss_mib(), c->node_rank == 0};
-    mine *all = calloc((size_t)c->size, sizeof *all);
+    TALLY_SCOPED mine *all = tally_allocate((size_t)c->size, sizeof *all);
 
     if (!all)
         return TALLY_FAIL(MEMORY, "no memory for the statistics of %d ranks", c->size);
-    tally_status status = comm_gather_all(c, &m, sizeof m, all);
+    TALLY_TRY(comm_gather_all(c, &m, sizeof m, all));
     facts->hosts = 0;
-    for (int r = 0; r < c->size && !status; r++) {
+    for (int r = 0; r < c->size; r++) {
         facts->peak_rss_mib = fmax(facts->peak_rss_mib, all[r].peak_rss_mib);
         facts->hosts += (int)all[r].first_of_host;
     }
-    free(all);
-    return status;
+    return TALLY_OK;
 }
 
 tally_status cli_facts_gather(const tally_run *run, cli_facts *facts)

@@ -139,21 +139,14 @@ static const char *text_value_word(const char *option)
 
 static const char *value_word(const tally_option *o)
 {
-    switch (o->kind) {
-    case TALLY_REAL:
-        return "X";
-    case TALLY_COUNT:
-        return "N";
-    case TALLY_FLAG:
-        return NULL; /* the flag alone means true */
-    case TALLY_CHOICE:
-        return o->range;
-    case TALLY_TEXT:
-        return text_value_word(o->name);
-    case TALLY_SIZES:
-        return "NxN";
-    }
-    return "";
+    /* A flag alone means true. */
+    static const char *const words[] = {[TALLY_REAL] = "X",
+                                        [TALLY_COUNT] = "N",
+                                        [TALLY_FLAG] = NULL,
+                                        [TALLY_SIZES] = "NxN"};
+
+    if (o->kind == TALLY_CHOICE) return o->range;
+    return o->kind == TALLY_TEXT ? text_value_word(o->name) : words[o->kind];
 }
 
 static void option_line(FILE *to, const char *name, bool all)

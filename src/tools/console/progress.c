@@ -481,7 +481,7 @@ static void print_shares(FILE *to, const tally_run *run)
 void cli_progress_end(cli_progress *p, const tally_run *run, const cli_facts *facts)
 {
     const tally_result *r = &run->result;
-    char step[CLI_QUANTITY_MOST], sent[CLI_QUANTITY_MOST], span[40] = "";
+    char span[40] = "";
 
     if (!p->to || run->comm->rank != 0) return;
     if (p->first)
@@ -503,8 +503,8 @@ void cli_progress_end(cli_progress *p, const tally_run *run, const cli_facts *fa
         (unsigned long long)(r->steps - p->first),
         tally_text_plural(r->steps - p->first), r->seconds,
         facts->simulated ? " (simulated)" : "", span, times_steps ? "median" : "mean",
-        cli_words_seconds(r->step_median_seconds, step),
-        cli_words_bytes(r->bytes_sent_per_step, sent), facts->peak_rss_mib);
+        CLI_SECONDS(r->step_median_seconds), CLI_BYTES(r->bytes_sent_per_step),
+        facts->peak_rss_mib);
     cli_stages_print_idle(p->to, run);
     print_shares(p->to, run);
     fflush(p->to);

@@ -22,24 +22,12 @@
 
 /* ---- options ---- */
 
-static const char *const used[] = {"comm",     "data",    "model",   "loss",
-                                   "batch",    "seed",    "threads", "patience",
-                                   "validate", "adapter", "freeze",  "base_hash"};
-
-enum { USED = sizeof used / sizeof *used };
-
-bool cli_saved_is_option(const char *name, const char *option)
-{
-    const size_t length = strcspn(name, ".");
-
-    return strlen(option) == length && strncmp(option, name, length) == 0;
-}
+static const char used[] =
+    "comm data model loss batch seed threads patience validate adapter freeze base_hash";
 
 bool cli_saved_takes(const char *name)
 {
-    for (size_t i = 0; i < USED; i++)
-        if (cli_saved_is_option(name, used[i])) return true;
-    return false;
+    return tally_config_field_is_of(name, used);
 }
 
 /* Where a run was trained does not bind its evaluation. */
@@ -52,10 +40,10 @@ bool cli_saved_inherits(const char *name)
 
 void cli_saved_print_options(void)
 {
-    char label[TALLY_LABEL_MOST];
+    char names[sizeof used], label[TALLY_LABEL_MOST];
 
-    for (size_t i = 0; i < USED; i++)
-        printf(" --%s", tally_flag_label(used[i], label));
+    for (char *rest = memcpy(names, used, sizeof used); rest;)
+        printf(" --%s", tally_flag_label(strsep(&rest, " "), label));
 }
 
 tally_status cli_saved_read(tally_run *run, const char *path, bool optional,
@@ -154,12 +142,6 @@ typedef struct launch {
     tally_status parsed; /* of reading the arguments; agreed on once there are ranks */
 } launch;
 
-static void print_progress(void *context, const char *message)
-{
-    (void)context;
-    cli_say(stderr, "", message);
-}
-
 /* The resolved options do not tell typed test data from the run's own, whose files are recorded. */
 static tally_status repeat_if_typed(const launch *l, tally_run *run, const char *name)
 {
@@ -176,7 +158,7 @@ static tally_status open_and_work(const launch *l, tally_run *run, tally_comm *c
     TALLY_TRY(repeat_if_typed(l, run, "data.test"));
     TALLY_TRY(repeat_if_typed(l, run, "data.validation"));
     run->like = l->given.like;
-    run_loading_report_to(print_progress);
+    run_loading_report_to(cli_say_note);
     TALLY_TRY(tally_run_open(run, c));
     return l->command->work(l->command->job, run);
 }

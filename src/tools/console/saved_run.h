@@ -27,9 +27,6 @@ tally_status cli_saved_run(const cli_saved_command *command, cli_failure *failur
 
 /* ---- options ---- */
 
-/* Whether name is this option or one of its keys, as "data.dir" is of "data". */
-bool cli_saved_is_option(const char *name, const char *option);
-
 /* The options of a run that apply to its evaluation, and those of them that its description
  * decides. */
 bool cli_saved_takes(const char *name);

@@ -5,6 +5,7 @@
 
 #include "base/printable.h"
 #include "tools/console/json.h"
+#include "tools/console/words.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -99,17 +100,6 @@ static void print_fitting(const cli_column *c, double x, char *text, size_t most
     while (length > c->width && digits-- > 0);
 }
 
-const char *cli_scaled(double x, const char *unit, char text[CLI_SCALED_MAX])
-{
-    static const char *const prefixes[] = {"", "k", "M", "G", "T"};
-    size_t i = 0;
-
-    for (; x >= 999.5 && i + 1 < sizeof prefixes / sizeof *prefixes; i++)
-        x /= 1000;
-    snprintf(text, CLI_SCALED_MAX, "%.3g %s%s", x, prefixes[i], unit);
-    return text;
-}
-
 void cli_table_number(cli_table *t, double x)
 {
     char text[64] = "";
@@ -144,6 +134,7 @@ json_t *cli_table_take(cli_table *t)
     json_t *rows = t->rows;
 
     t->rows = NULL;
+    cli_table_close(t);
     return rows;
 }
 

@@ -4,6 +4,8 @@
 #ifndef TALLY_CLI_TABLE_H
 #define TALLY_CLI_TABLE_H
 
+#include "tools/console/words.h"
+
 #include "tally/status.h"
 
 #include <jansson.h>
@@ -17,10 +19,7 @@ typedef enum cli_style {
 /* As the digits of a column in GB/s: people get "12.5 MB/s", or "100 Mbit/s". */
 enum { CLI_BYTE_RATE = -2, CLI_BIT_RATE = -3 };
 
-enum { CLI_SCALED_MAX = 32 };
-
-/* text <- x with three digits and a decimal prefix to its unit.  Returns text. */
-const char *cli_scaled(double x, const char *unit, char text[CLI_SCALED_MAX]);
+enum { CLI_SCALED_MAX = CLI_QUANTITY_MOST };
 
 typedef struct cli_column {
     const char *key;   /* for programs: "bus_gb_per_s"; NULL ends a list */
@@ -44,7 +43,8 @@ void cli_table_open(cli_table *t, cli_style style, const cli_column *columns);
 void cli_table_text(cli_table *t, const char *text);
 void cli_table_number(cli_table *t, double x);
 
-/* The rows as an array, owned by the caller; NULL unless JSON, or without memory. */
+/* Closes the table, and returns the rows as an array, owned by the caller; NULL unless JSON, or without
+ * memory. */
 json_t *cli_table_take(cli_table *t);
 void cli_table_close(cli_table *t);
 

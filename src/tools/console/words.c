@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "plan/request/settings.h"
 
+#include <stdarg.h>
 #include <string.h>
 
 void cli_say(FILE *to, const char *before, const char *words)
@@ -20,53 +21,50 @@ void cli_say(FILE *to, const char *before, const char *words)
     fprintf(to, "%s%s\n", before, shown);
 }
 
+void cli_say_note(void *, const char *message)
+{
+    cli_say(stderr, "", message);
+}
+
+const char *cli_format(tally_arena *arena, const char *format, ...)
+{
+    va_list arguments;
+    char *text;
+
+    va_start(arguments, format);
+    if (vasprintf(&text, format, arguments) < 0) text = NULL;
+    va_end(arguments);
+    return tally_arena_adopt(arena, text) ? text : "";
+}
+
 const char *cli_words_kind(tally_option_kind kind)
 {
-    switch (kind) {
-    case TALLY_REAL:
-        return "number";
-    case TALLY_COUNT:
-        return "count";
-    case TALLY_FLAG:
-        return "true or false";
-    case TALLY_CHOICE:
-        return "choice";
-    case TALLY_TEXT:
-        return "text";
-    case TALLY_SIZES:
-        return "sizes";
-    }
-    return "";
+    static const char *const words[] = {
+        [TALLY_REAL] = "number",        [TALLY_COUNT] = "count",
+        [TALLY_FLAG] = "true or false", [TALLY_CHOICE] = "choice",
+        [TALLY_TEXT] = "text",          [TALLY_SIZES] = "sizes"};
+
+    return words[kind];
 }
 
 const char *cli_words_sharing(tally_sharing sharing)
 {
-    switch (sharing) {
-    case TALLY_SHARED:
-        return "identical on all ranks";
-    case TALLY_PRIVATE:
-        return "private to each rank";
-    case TALLY_SHARDED:
-        return "sharded over ranks";
-    }
-    return "";
+    static const char *const words[] = {[TALLY_SHARED] = "identical on all ranks",
+                                        [TALLY_PRIVATE] = "private to each rank",
+                                        [TALLY_SHARDED] = "sharded over ranks"};
+
+    return words[sharing];
 }
 
 const char *cli_words_extent(tally_extent extent)
 {
-    switch (extent) {
-    case TALLY_EACH_WEIGHT:
-        return "a number per weight";
-    case TALLY_EACH_TENSOR:
-        return "a number per tensor";
-    case TALLY_EACH_BIT:
-        return "a bit per weight";
-    case TALLY_OWN_LENGTH:
-        return "depends on the options";
-    case TALLY_ONCE:
-        return "one number";
-    }
-    return "";
+    static const char *const words[] = {[TALLY_EACH_WEIGHT] = "a number per weight",
+                                        [TALLY_EACH_TENSOR] = "a number per tensor",
+                                        [TALLY_EACH_BIT] = "a bit per weight",
+                                        [TALLY_OWN_LENGTH] = "depends on the options",
+                                        [TALLY_ONCE] = "one number"};
+
+    return words[extent];
 }
 
 void cli_words_range(const tally_option *option, char *text, size_t most)
@@ -127,29 +125,33 @@ const char *cli_words_default(const tally_option *option)
     return family ? tally_member_label(family, option->initial) : option->initial;
 }
 
-/* In the smallest unit, each 1000 times the one before, that needs three digits at most. */
-static const char *print_quantity(double value, const char *const *units,
-                                  char text[CLI_QUANTITY_MOST])
+/* With the smallest prefix, each 1000 times the one before, that needs three digits at most. */
+static const char *print_quantity(double value, const char *const *prefixes,
+                                  const char *unit, char text[CLI_QUANTITY_MOST])
 {
-    for (; value >= 999.5 && units[1]; units++)
+    for (; value >= 999.5 && prefixes[1]; prefixes++)
         value /= 1000;
-    snprintf(text, CLI_QUANTITY_MOST, value >= 999.5 ? "%.0f %s" : "%.3g %s", value,
-             *units);
+    snprintf(text, CLI_QUANTITY_MOST, value >= 999.5 ? "%.0f %s%s" : "%.3g %s%s", value,
+             *prefixes, unit);
     return text;
 }
 
 const char *cli_words_seconds(double seconds, char text[CLI_QUANTITY_MOST])
 {
-    static const char *const units[] = {"us", "ms", "s", NULL};
-
-    return print_quantity(1e6 * seconds, units, text);
+    return print_quantity(1e6 * seconds, (const char *[]){"u", "m", "", NULL}, "s",
+                          text);
 }
 
 const char *cli_words_bytes(double bytes, char text[CLI_QUANTITY_MOST])
 {
-    static const char *const units[] = {"bytes", "kB", "MB", "GB", NULL};
+    return print_quantity(bytes, (const char *[]){"bytes", "kB", "MB", "GB", NULL}, "",
+                          text);
+}
 
-    return print_quantity(bytes, units, text);
+const char *cli_scaled(double x, const char *unit, char text[CLI_QUANTITY_MOST])
+{
+    return print_quantity(x, (const char *[]){"", "k", "M", "G", "T", NULL}, unit,
+                          text);
 }
 
 tally_status cli_words_family(const char *name, const tally_family **family)

@@ -57,16 +57,15 @@ static void print_share(FILE *to, const char *name, double part, double total)
 void cli_usage_print(FILE *to, const tally_run *run, const char *span)
 {
     const run_usage *u = run_usage_of(run);
-    char text[CLI_QUANTITY_MOST];
 
     if (!u || run->comm->size == 1) return;
     const double bytes = (double)total_of(u->bytes.sent);
     const run_seconds *s = &u->seconds;
 
-    fprintf(to, "total traffic %s%s", cli_words_bytes(bytes, text), span);
+    fprintf(to, "total traffic %s%s", CLI_BYTES(bytes), span);
     for (comm_purpose p = 0; p < COMM_PURPOSES; p++)
         print_share(to, comm_purpose_name(p), (double)u->bytes.sent[p], bytes);
-    fprintf(to, "\ntotal time %s%s", cli_words_seconds(s->total, text), span);
+    fprintf(to, "\ntotal time %s%s", CLI_SECONDS(s->total), span);
     print_share(to, "training", s->training, s->total);
     print_share(to, "evaluation", s->evaluation, s->total);
     print_share(to, "checkpoints", s->checkpoints, s->total);
