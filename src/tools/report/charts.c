@@ -7,7 +7,7 @@ bool report_draws(const report_page *p)
     return p->sheet.style == REPORT_HTML || p->files.path;
 }
 
-static tally_status add_figure(report_page *p, const plot_figure *f)
+tally_status report_add_figure(report_page *p, const plot_figure *f)
 {
     TALLY_SCOPED_STRBUF svg = {0};
     TALLY_SCOPED_STRBUF note = {0};
@@ -27,17 +27,9 @@ static tally_status add_figure(report_page *p, const plot_figure *f)
     return p->files.path ? plot_files_add(&p->files, f) : TALLY_OK;
 }
 
-tally_status report_add_figure(report_page *p, plot_figure *f)
-{
-    const tally_status status = add_figure(p, f);
-
-    plot_figure_close(f);
-    return status;
-}
-
 tally_status report_draw_bars(report_page *p, const plot_bars *bars)
 {
-    plot_figure f = {.wants_csv = p->files.path != NULL};
+    SCOPED_FIGURE f = {.wants_csv = p->files.path != NULL};
 
     if (report_draws(p)) plot_draw_bars(&f, bars);
     return report_add_figure(p, &f);
@@ -45,7 +37,7 @@ tally_status report_draw_bars(report_page *p, const plot_bars *bars)
 
 tally_status report_draw_chart(report_page *p, const plot_chart *chart)
 {
-    plot_figure f = {.wants_csv = p->files.path != NULL};
+    SCOPED_FIGURE f = {.wants_csv = p->files.path != NULL};
 
     if (p->shared_attack && *p->shared_attack)
         report_add(&f.remarks, " With %s.", p->shared_attack);

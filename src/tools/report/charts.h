@@ -3,6 +3,7 @@
 #ifndef TALLY_CLI_REPORT_CHARTS_H
 #define TALLY_CLI_REPORT_CHARTS_H
 
+#include "tools/console/words.h"
 #include "tools/report/folder.h"
 #include "tools/report/plot/bars.h"
 #include "tools/report/plot/files.h"
@@ -106,7 +107,10 @@ static inline report_set report_all(const report_page *p)
 
 /* A string that lasts as long as the page.  Without memory it is "", and writing the page
  * fails at its end. */
-const char *report_format(report_page *p, const char *format, ...) TALLY_PRINTF(2, 3);
+#define report_format(p, ...) cli_format(&(p)->memory, __VA_ARGS__)
+
+/* Frees all but the runs. */
+void report_page_close(report_page *p);
 
 /* One or more metrics over steps, seconds and bytes, of all runs in one picture each.
  */
@@ -137,8 +141,8 @@ bool report_draws(const report_page *p);
 tally_status report_draw_bars(report_page *p, const plot_bars *bars);
 tally_status report_draw_chart(report_page *p, const plot_chart *chart);
 
-/* The same for a figure that the caller has drawn, which this closes. */
-tally_status report_add_figure(report_page *p, plot_figure *f);
+/* The same for a figure that the caller has drawn. */
+tally_status report_add_figure(report_page *p, const plot_figure *f);
 
 /* colours.c: the color of the strategy that these options amount to. */
 size_t report_color_of(const char *trainer, const char *mix, const char *exchange,

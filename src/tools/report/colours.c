@@ -58,7 +58,7 @@ void report_choose_marker(plot_style *styles, size_t i)
     }
 }
 
-size_t report_color_of_run(const report_run *r)
+static size_t color_of_run(const report_run *r)
 {
     return report_color_of(report_run_option(r, "trainer"), report_run_option(r, "mix"),
                            report_run_option(r, "exchange"),
@@ -67,8 +67,7 @@ size_t report_color_of_run(const report_run *r)
 
 bool report_is_baseline(const report_page *p, size_t k)
 {
-    return report_is_one_host(p, k) &&
-           report_color_of_run(&p->runs[k]) == PLOT_ALLREDUCE;
+    return report_is_one_host(p, k) && color_of_run(&p->runs[k]) == PLOT_ALLREDUCE;
 }
 
 typedef struct palette {
@@ -113,7 +112,7 @@ static size_t color_of_line(const report_page *p, size_t i)
 
     return json_object_get(p->varied, "hosts") && report_is_baseline(p, k)
                ? PLOT_ONE_HOST
-               : report_color_of_run(&p->runs[k]);
+               : color_of_run(&p->runs[k]);
 }
 
 static void set_style(report_page *p, report_set runs, plot_style style)

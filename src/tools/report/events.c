@@ -30,14 +30,11 @@ static void add_events(tally_strbuf *file, const report_run *r)
 tally_status report_events_write(const report_run *r, const char *folder)
 {
     char path[TALLY_PATH_MOST];
-    tally_strbuf file = {0};
+    TALLY_SCOPED_STRBUF file = {0};
 
     TALLY_TRY(tally_directory_make(folder));
     TALLY_TRY(tally_path(path, "%s/events.out.tfevents.0.tally", folder));
     add_events(&file, r);
-    tally_status status = file.failed
-                              ? TALLY_FAIL(MEMORY, "no memory for %s", path)
-                              : tally_file_replace(path, (char *)file.at, file.n);
-    tally_strbuf_close(&file);
-    return status;
+    if (file.failed) return TALLY_FAIL(MEMORY, "no memory for %s", path);
+    return tally_file_replace(path, file.at, file.n);
 }

@@ -174,13 +174,12 @@ static tally_status add_tensor(report_run *r, const tally_array *a)
 
 static tally_status read_weights_file(report_run *r, const char *path)
 {
-    tally_weight_files file;
-    tally_status status = tally_weight_files_read(&file, path);
+    __attribute__((cleanup(tally_weight_files_close))) tally_weight_files file = {0};
 
-    for (size_t i = 0; !status && i < file.count; i++)
-        status = add_tensor(r, &file.arrays[i]);
-    tally_weight_files_close(&file);
-    return status;
+    TALLY_TRY(tally_weight_files_read(&file, path));
+    for (size_t i = 0; i < file.count; i++)
+        TALLY_TRY(add_tensor(r, &file.arrays[i]));
+    return TALLY_OK;
 }
 
 /* A pipeline writes one file for each stage. */

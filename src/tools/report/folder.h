@@ -132,6 +132,10 @@ const char *report_attack(const report_run *r);
 /* False for a run that is in progress, was stopped, or failed. */
 bool report_has_ended(const report_run *r);
 
+/* Adds a metric over the steps.  where: as below. */
+tally_status report_run_add_value(report_run *r, const char *where, uint64_t step,
+                                  const char *name, double value);
+
 /* Adds one line of metrics.jsonl; where: "runs/a/metrics.jsonl:3", for sentences. */
 tally_status report_run_add_line(report_run *r, const char *where, const char *line,
                                  size_t n);

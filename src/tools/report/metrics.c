@@ -76,7 +76,7 @@ static tally_status add_value(const report_run *r, report_column *c)
     return TALLY_OK;
 }
 
-static tally_status add_to_column(report_run *r, const char *where, uint64_t step,
+tally_status report_run_add_value(report_run *r, const char *where, uint64_t step,
                                   const char *name, double value)
 {
     report_column *c = NULL;
@@ -144,19 +144,9 @@ static bool read_value(const json_t *json, double *value)
 {
     const char *text = json_string_value(json);
 
-    if (json_is_number(json)) {
-        *value = json_number_value(json);
-        return true;
-    }
-    if (!text) return false;
-    bool minus = text[0] == '-';
-    if (strcmp(text, "nan") == 0)
-        *value = (double)NAN;
-    else if (strcmp(text + minus, "inf") == 0)
-        *value = minus ? -(double)INFINITY : (double)INFINITY;
-    else
-        return false;
-    return true;
+    *value = text ? strtod(text, NULL) : json_number_value(json);
+    if (!text) return json_is_number(json);
+    return strcmp(text, "nan") == 0 || strcmp(text + (*text == '-'), "inf") == 0;
 }
 
 /* At its end, a process logs the bytes of each rank, or with a parameter server their sum. */
@@ -207,19 +197,18 @@ static tally_status add_metric(report_run *r, const char *where, const json_t *l
         }
         return add_to_entry(r, name, (size_t)(slash - name), index, value);
     }
-    return add_to_column(r, where, (uint64_t)json_integer_value(step), name, value);
+    return report_run_add_value(r, where, (uint64_t)json_integer_value(step), name,
+                                value);
 }
 
 tally_status report_run_add_line(report_run *r, const char *where, const char *line,
                                  size_t n)
 {
     json_error_t error;
-    json_t *json = json_loadb(line, n, JSON_REJECT_DUPLICATES, &error);
+    json_auto_t *json = json_loadb(line, n, JSON_REJECT_DUPLICATES, &error);
 
     if (!json) return TALLY_FAIL(FORMAT, "%s: %s", where, error.text);
-    tally_status status = add_metric(r, where, json);
-    json_decref(json);
-    return status;
+    return add_metric(r, where, json);
 }
 
 /* ---- looking up ---- */

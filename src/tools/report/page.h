@@ -30,8 +30,7 @@ bool report_is_one_host(const report_page *p, size_t k);
 /* The label of an axis of time, which says if runs are simulated. */
 const char *report_time_label(report_page *p, const char *label);
 
-/* colours.c: the color of a run's strategy; sets the style of each run from p->sweep. */
-size_t report_color_of_run(const report_run *r);
+/* colours.c: sets the style of each run from p->sweep. */
 void report_choose_styles(report_page *p);
 
 /* colours.c: one host with an ordinary optimizer, which is the base of speedups. */
@@ -96,6 +95,9 @@ tally_status report_write_runs(report_page *p);
 /* landscape.c: the newest curves or surfaces that a probe has saved, of all runs side by
  * side.  An unreadable table is skipped with a warning. */
 tally_status report_draw_landscapes(report_page *p, const char *probe);
+
+/* landscape.c: reads at most `max` numbers of a CSV text, and returns how many. */
+size_t report_parse_numbers(const char *text, size_t max, double *x);
 
 /* A cell with the last value of a metric; empty if the run has none. */
 void report_write_last(report_sheet *s, const report_run *r, const char *metric);

@@ -10,15 +10,13 @@
 #include <stdio.h>
 #include <string.h>
 
-const char *report_format(report_page *p, const char *format, ...)
+void report_page_close(report_page *p)
 {
-    va_list arguments;
-    char *text;
-
-    va_start(arguments, format);
-    if (vasprintf(&text, format, arguments) < 0) text = NULL;
-    va_end(arguments);
-    return tally_arena_adopt(&p->memory, text) ? text : "";
+    tally_strbuf_close(&p->sheet.text);
+    tally_strbuf_close(&p->reasons);
+    json_decref(p->varied);
+    plot_files_close(&p->files);
+    tally_arena_free(&p->memory);
 }
 
 const char *report_flag(report_page *p, const char *name)

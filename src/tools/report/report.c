@@ -120,28 +120,33 @@ static tally_status check_place(const report_job *j)
                       S_ISDIR(facts.st_mode) ? "a directory" : "not a regular file");
 }
 
+static const char default_name[] = "report.html";
+
+/* The type of file of standard output, or 0. */
+static mode_t output_type(void)
+{
+    struct stat facts;
+
+    return fstat(STDOUT_FILENO, &facts) == 0 ? facts.st_mode : 0;
+}
+
 /* Sets j->out; NULL is standard output.  HTML is not printed to a terminal, but a
  * redirection or a pipe receives it. */
 static void choose_place(report_job *j, report_style style)
 {
-    struct stat facts;
-    bool known = fstat(STDOUT_FILENO, &facts) == 0;
-
-    j->names_itself =
-        !j->out && style == REPORT_HTML && !(known && S_ISREG(facts.st_mode));
-    j->piped = known && (S_ISFIFO(facts.st_mode) || S_ISSOCK(facts.st_mode));
-    if (j->names_itself) j->out = "report.html";
+    if (!j->out && style == REPORT_HTML && !S_ISREG(output_type()))
+        j->out = default_name;
     if (j->out && strcmp(j->out, "-") == 0) j->out = NULL;
 }
 
 static tally_status put(const report_job *j, const tally_strbuf *text)
 {
-    if (j->out) {
-        TALLY_TRY(tally_file_replace(j->out, text->at, text->n));
-        if (j->names_itself) fprintf(stderr, "The report is in %s\n", j->out);
-        if (!j->names_itself || !j->piped) return TALLY_OK;
-    }
-    fwrite(text->at, 1, text->n, stdout); /* main checks for write errors */
+    const bool is_piped = S_ISFIFO(output_type()) || S_ISSOCK(output_type());
+
+    if (j->out) TALLY_TRY(tally_file_replace(j->out, text->at, text->n));
+    if (j->out == default_name) fprintf(stderr, "The report is in %s\n", j->out);
+    if (!j->out || (j->out == default_name && is_piped))
+        fwrite(text->at, 1, text->n, stdout); /* main checks for write errors */
     return TALLY_OK;
 }
 
@@ -319,10 +324,6 @@ tally_status report_write(report_job *j)
         j->tensorboard ? write_events(j, &page) : write_report(j, &page);
     for (size_t i = 0; i < REPORT_RUNS_MOST; i++)
         report_run_close(&runs[i]);
-    tally_strbuf_close(&page.sheet.text);
-    tally_strbuf_close(&page.reasons);
-    json_decref(page.varied);
-    plot_files_close(&page.files);
-    tally_arena_free(&page.memory);
+    report_page_close(&page);
     return status;
 }

@@ -9,9 +9,7 @@ typedef struct report_job {
     const char *out, *format, *plots,
         *tensorboard; /* as the flags give them; NULL: not given */
     const char *folders[REPORT_RUNS_MOST];
-    size_t count;      /* of folders; at least 1 */
-    bool names_itself; /* set by report_write: the file has the default name */
-    bool piped;        /* set by report_write: standard output is a pipe */
+    size_t count; /* of folders; at least 1 */
 } report_job;
 
 /* Skips folders that cannot be read, unless none can. */

@@ -4,6 +4,7 @@
 
 #include "base/printable.h"
 
+#include <limits.h>
 #include <math.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -25,20 +26,13 @@ void report_add(tally_strbuf *t, const char *format, ...)
 
 static const char *entity(char c)
 {
-    switch (c) {
-    case '&':
-        return "&amp;";
-    case '<':
-        return "&lt;";
-    case '>':
-        return "&gt;";
-    case '"':
-        return "&quot;";
-    case '\'':
-        return "&#39;";
-    default:
-        return NULL;
-    }
+    static const char *const entities[UCHAR_MAX + 1] = {['&'] = "&amp;",
+                                                        ['<'] = "&lt;",
+                                                        ['>'] = "&gt;",
+                                                        ['"'] = "&quot;",
+                                                        ['\''] = "&#39;"};
+
+    return entities[(unsigned char)c];
 }
 
 /* `guarded`: characters that get a number of their own; `plain`: those that need no

@@ -55,6 +55,8 @@ typedef struct plot_figure {
 tally_status plot_figure_status(const plot_figure *f);
 void plot_figure_close(plot_figure *f);
 
+#define SCOPED_FIGURE __attribute__((cleanup(plot_figure_close))) plot_figure
+
 /* The note and the remarks. */
 void plot_figure_note(const plot_figure *f, tally_strbuf *note);
 

@@ -6,6 +6,7 @@
 
 #include "base/allocation.h"
 #include "base/file.h"
+#include "base/system/directory.h"
 #include "base/text.h"
 #include "data/io/file_name.h"
 
@@ -27,17 +28,10 @@ static const char *const extensions[PLOT_FORMATS] = {".svg", ".csv"};
 
 /* ---- the destination ---- */
 
-static bool is_directory(const char *path)
-{
-    struct stat facts;
-
-    return stat(path, &facts) == 0 && S_ISDIR(facts.st_mode);
-}
-
 static bool is_one_file(const char *path)
 {
     return strcmp(path, "-") == 0 ||
-           (tally_name_ends_in(path, ".svg .csv") && !is_directory(path));
+           (tally_name_ends_in(path, ".svg .csv") && !tally_is_directory(path));
 }
 
 static bool is_wanted(const plot_files *files, plot_format format)
@@ -49,7 +43,7 @@ static bool is_wanted(const plot_files *files, plot_format format)
 
 bool plot_files_are_named(const char *path)
 {
-    return tally_name_ends_in(path, ".svg .csv /") || is_directory(path);
+    return tally_name_ends_in(path, ".svg .csv /") || tally_is_directory(path);
 }
 
 tally_status plot_files_refuse_image(const char *name)
@@ -90,14 +84,14 @@ tally_status plot_files_check(const plot_files *files)
             return TALLY_FAIL(
                 FILE, "cannot write the plot to %s: it is not a regular file", path);
         folder = dirname(copy);
-    } else if (!is_directory(path)) {
+    } else if (!tally_is_directory(path)) {
         if (strchr(path, '.')) TALLY_TRY(plot_files_refuse_image(path));
         TALLY_TRY(tally_name_check(path, ".svg .csv",
                                    "plots go to a folder, or to a .svg or .csv file"));
         while (access(folder, F_OK) != 0 && strcmp(folder, ".") != 0)
             folder = dirname(folder);
     }
-    if (!is_directory(folder) && access(folder, F_OK) == 0)
+    if (!tally_is_directory(folder) && access(folder, F_OK) == 0)
         return TALLY_FAIL(FILE, "cannot write plots to %s: %s is not a folder", path,
                           folder);
     if (access(folder, W_OK | X_OK) != 0)

@@ -74,23 +74,28 @@ static size_t count_lines(const char *text)
     return n;
 }
 
+size_t report_parse_numbers(const char *text, size_t max, double *x)
+{
+    size_t count = 0;
+
+    for (char *end; count < max; text = end + 1, count++) {
+        x[count] = plot_value(strtod(text, &end));
+        if (end == text || (*end != ',' && *end != '\n')) break;
+    }
+    return count;
+}
+
 static tally_status parse(landscape *t, tally_arena *arena, const char *path,
                           char *text)
 {
     char *at = read_heads(t, text);
 
     t->rows = count_lines(at);
-    if (t->width < 2) return TALLY_FAIL(FORMAT, "%s is not a table of numbers", path);
-    t->cells = tally_arena_allocate(arena, t->rows + 1, t->width * sizeof *t->cells);
+    t->cells = tally_arena_allocate(arena, t->rows * t->width + 1, sizeof *t->cells);
     TALLY_TRY(tally_arena_check(arena, "%s", path));
-    for (size_t i = 0; i < t->rows * t->width; i++) {
-        char *end;
-
-        t->cells[i] = plot_value(strtod(at, &end));
-        if (end == at || !strchr(",\n", *end))
-            return TALLY_FAIL(FORMAT, "%s is not a table of numbers", path);
-        at = end + 1;
-    }
+    if (t->width < 2 ||
+        report_parse_numbers(at, t->rows * t->width, t->cells) < t->rows * t->width)
+        return TALLY_FAIL(FORMAT, "%s is not a table of numbers", path);
     return TALLY_OK;
 }
 

@@ -37,11 +37,7 @@ static void write_option(report_page *p, const char *name, const char *value)
 }
 
 /* Members or the recipe have defaults of their own for these. */
-static bool may_be_brought(const char *name)
-{
-    return strcmp(name, "rule") == 0 || strcmp(name, "rate") == 0 ||
-           strcmp(name, "batch") == 0 || strcmp(name, "compute") == 0;
-}
+static const char always_told[] = "rule rate batch compute";
 
 /* What differs from the defaults of this program. */
 static void write_command(report_page *p, const report_run *r, const json_t *defaults)
@@ -63,7 +59,7 @@ static void write_command(report_page *p, const report_run *r, const json_t *def
         bool is_usual = usual && strcmp(usual, text ? text : "") == 0;
 
         if (!text || strcmp(name, "recipe") == 0 || !is_told(name, text) ||
-            (is_usual && !may_be_brought(name)))
+            (is_usual && !tally_config_field_is_of(name, always_told)))
             continue;
         write_option(p, name, text);
     }
@@ -103,9 +99,10 @@ static void write_manifest(report_page *p, const report_run *r, const char *labe
 
 tally_status report_write_runs(report_page *p)
 {
-    settings usual = {0};
-    tally_status status = tally_settings_resolve(&usual);
-    json_t *defaults = status ? NULL : tally_config_json(usual.resolved);
+    SCOPED_SETTINGS usual = {0};
+
+    TALLY_TRY(tally_settings_resolve(&usual));
+    json_auto_t *defaults = tally_config_json(usual.resolved);
 
     for (size_t k = 0; k < p->count; k++) {
         sheet_part(&p->sheet, p->runs[k].path);
@@ -114,7 +111,5 @@ tally_status report_write_runs(report_page *p)
         write_command(p, &p->runs[k], defaults);
         write_manifest(p, &p->runs[k], p->name[k]);
     }
-    json_decref(defaults);
-    tally_settings_close(&usual);
-    return status;
+    return TALLY_OK;
 }

@@ -27,21 +27,6 @@ static bool is_image(const report_run *r, size_t features, size_t size[2])
     return size[0] > 0 && size[0] * size[1] == features && 4 * features <= PIXELS_MOST;
 }
 
-/* Parses at most `most` numbers; returns how many. */
-static size_t parse(const char *text, size_t most, double *x)
-{
-    size_t count = 0;
-    char *end;
-
-    while (count < most) {
-        x[count] = plot_value(strtod(text, &end));
-        if (end == text || !strchr(",\n", *end) || !*end) break;
-        text = end + 1;
-        count++;
-    }
-    return count;
-}
-
 static size_t count_features(const char *text)
 {
     size_t n = 1;
@@ -94,7 +79,7 @@ static tally_status draw_images(report_page *p, size_t k, const double *x, size_
     const double height = (double)(tiles * (size[0] + 1)),
                  width = (double)(tiles * (size[1] + 1)),
                  scale = IMAGES_HEIGHT / fmax(height, width);
-    plot_figure f = {caption_of(p, k), .wants_csv = true, .height = IMAGES_HEIGHT};
+    SCOPED_FIGURE f = {caption_of(p, k), .wants_csv = true, .height = IMAGES_HEIGHT};
 
     report_add(&f.description, "Images generated from noise.");
     report_add(&f.csv, "sample,row,column,value\n");
@@ -127,11 +112,12 @@ static tally_status draw(report_page *p, size_t k, const char *path)
     TALLY_TRY(tally_file_read(path, BYTES_MOST, &text, &bytes));
     const size_t features = count_features(text);
     if (features == 2)
-        return draw_points(p, k, x, parse(text, 2 * (size_t)POINTS_MOST, x) / 2);
+        return draw_points(p, k, x,
+                           report_parse_numbers(text, 2 * (size_t)POINTS_MOST, x) / 2);
     if (!is_image(&p->runs[k], features, size)) return TALLY_OK;
     while (tiles < 2 || (tiles + 1) * (tiles + 1) * features <= PIXELS_PREFERRED)
         tiles++;
-    size_t there = parse(text, tiles * tiles * features, x) / features;
+    size_t there = report_parse_numbers(text, tiles * tiles * features, x) / features;
 
     while (tiles * tiles > there && tiles > 0)
         tiles--;

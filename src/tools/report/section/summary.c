@@ -65,18 +65,13 @@ static void add_count(report_sheet *s, const char *name, double x, const char *u
 }
 
 /* A number with its unit; what is not finite is left out. */
-static void add_fact(report_sheet *s, const char *name, double x, int digits,
+static void add_fact(report_page *p, const char *name, double x, int digits,
                      const char *unit)
 {
-    char value[64];
-
-    if (!isfinite(x)) return;
-    if (fabs(x) >= 999.5) {
-        add_count(s, name, x, unit);
-        return;
-    }
-    snprintf(value, sizeof value, "%.*g%s", digits, x, unit);
-    sheet_fact(s, name, value);
+    if (fabs(x) < 999.5)
+        sheet_fact(&p->sheet, name, report_format(p, "%.*g%s", digits, x, unit));
+    else if (isfinite(x))
+        add_count(&p->sheet, name, x, unit);
 }
 
 /* Returns the newest value of two metrics, or NAN. */
@@ -96,24 +91,22 @@ void report_write_facts(report_page *p)
     bool tested = report_run_column(r, "test/accuracy") != NULL;
     double step = report_run_per_step(r, "train/seconds");
     const double bytes = report_run_per_step(r, REPORT_ALL_BYTES);
-    char time[CLI_QUANTITY_MOST], size[CLI_SCALED_MAX];
 
-    add_fact(s, tested ? "test accuracy" : "validation accuracy",
+    add_fact(p, tested ? "test accuracy" : "validation accuracy",
              100 * (tested
                         ? report_run_last(r, "test/accuracy")
                         : newest(r, "validate/accuracy", "validate/subset_accuracy")),
              4, " %");
-    add_fact(s, "training loss", newest(r, "train/current_loss", "train/loss"), 3, "");
-    add_fact(s, "validation loss", newest(r, "validate/loss", "validate/subset_loss"),
+    add_fact(p, "training loss", newest(r, "train/current_loss", "train/loss"), 3, "");
+    add_fact(p, "validation loss", newest(r, "validate/loss", "validate/subset_loss"),
              3, "");
     add_count(s, "steps", (double)report_run_steps(r), "");
     add_count(s, "ranks", report_run_number(r, "ranks"), "");
     if (isfinite(step))
         sheet_fact(s, report_is_simulated(r) ? "mean step, simulated" : "mean step",
-                   cli_words_seconds(step, time));
+                   CLI_SECONDS(step));
     if (isfinite(bytes))
-        sheet_fact(s, "gradient bytes per step, all ranks",
-                   cli_scaled(bytes, "B", size));
+        sheet_fact(s, "gradient bytes per step, all ranks", CLI_SCALED(bytes, "B"));
 }
 
 /* ---- a row for each run ---- */

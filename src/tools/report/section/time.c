@@ -1,6 +1,7 @@
 /* time.c — where the time of the steps of each run went; and how evenly ranks computed.
  */
 
+#include "base/allocation.h"
 #include "base/scalar.h"
 #include "tools/report/annotations.h"
 #include "tools/report/page.h"
@@ -143,7 +144,8 @@ static double samples_of(const report_run *r, uint64_t rank)
 /* Each rank's time is scaled to the mean number of samples. */
 static tally_status measure(const report_run *r, evenness *e)
 {
-    double *seconds = calloc(r->entry_count + 1, sizeof *seconds), all = 0;
+    TALLY_SCOPED double *seconds = calloc(r->entry_count + 1, sizeof *seconds);
+    double all = 0;
 
     *e = (evenness){0};
     if (!seconds) return TALLY_FAIL(MEMORY, "no memory to compare ranks");
@@ -167,7 +169,6 @@ static tally_status measure(const report_run *r, evenness *e)
     e->longest *= mean;
     if (e->ranks)
         e->median = mean * (seconds[(e->ranks - 1) / 2] + seconds[e->ranks / 2]) / 2;
-    free(seconds);
     return TALLY_OK;
 }
 
