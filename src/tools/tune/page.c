@@ -83,17 +83,16 @@ static tally_status draw(view *v, size_t d)
 
 static void write_best(view *v, const tally_trial *best)
 {
-    report_sheet *s = &v->page.sheet;
+    report_page *p = &v->page;
+    report_sheet *s = &p->sheet;
     TALLY_SCOPED_STRBUF command = {0};
-    char text[64];
 
     sheet_section(s, "best", "Best trial", false);
-    snprintf(text, sizeof text, "%.4g", best->loss);
-    sheet_fact(s, "Validation loss", text);
-    snprintf(text, sizeof text, "%.2f %%", 100 * best->accuracy);
-    if (!isnan(best->accuracy)) sheet_fact(s, "Validation accuracy", text);
-    snprintf(text, sizeof text, "%zu", (size_t)(best - v->search->trials) + 1);
-    sheet_fact(s, "Trial", text);
+    sheet_fact(s, "Validation loss", report_format(p, "%.4g", best->loss));
+    if (!isnan(best->accuracy))
+        sheet_fact(s, "Validation accuracy",
+                   report_format(p, "%.2f %%", 100 * best->accuracy));
+    sheet_fact(s, "Trial", report_format(p, "%td", best - v->search->trials + 1));
     tune_settings_command(v->plan, best->at, v->validate, &command);
     sheet_code_begin(s);
     if (command.at) sheet_code_word(s, command.at);
@@ -102,8 +101,7 @@ static void write_best(view *v, const tally_trial *best)
 
 static tally_status write_effects(view *v)
 {
-    static const char *const heads[] = {"hyperparameter", "#importance", "best value",
-                                        NULL};
+    static const char *const heads[] = {"hyperparameter", "#importance", "best value"};
     const tally_trial *best = tally_search_best(v->search);
     report_sheet *s = &v->page.sheet;
     char text[TALLY_CHOSEN_MOST];
@@ -149,14 +147,8 @@ static void write_trial(view *v, const tally_trial *t)
         tally_range_print(&v->search->ranges[d], t->at[d], text);
         sheet_words(s, text);
     }
-    if (isfinite(t->loss))
-        sheet_number(s, t->loss);
-    else
-        sheet_no_cell(s);
-    if (isfinite(t->loss) && !isnan(t->accuracy))
-        sheet_percent(s, t->accuracy);
-    else
-        sheet_no_cell(s);
+    sheet_number_if(s, isfinite(t->loss), t->loss);
+    sheet_percent_if(s, isfinite(t->loss) && !isnan(t->accuracy), t->accuracy);
     sheet_number(s, t->seconds);
     if (t->cut)
         snprintf(text, sizeof text, "pruned after epoch %llu",
@@ -167,7 +159,7 @@ static void write_trial(view *v, const tally_trial *t)
 static tally_status write_trials(view *v)
 {
     const tally_search *s = v->search;
-    const tally_trial **sorted = calloc(s->count, sizeof *sorted);
+    TALLY_SCOPED const tally_trial **sorted = tally_allocate(s->count, sizeof *sorted);
     const char *heads[TALLY_RANGES_MOST + 6];
     size_t n = 0, columns = 0;
 
@@ -187,20 +179,25 @@ static tally_status write_trials(view *v)
     for (size_t i = 0; i < n; i++)
         write_trial(v, sorted[i]);
     sheet_table_end(&v->page.sheet);
-    free(sorted);
     return TALLY_OK;
 }
 
-static tally_status write_sheet(view *v, const tally_trial *best)
+static tally_status write_page(view *v, FILE *to)
 {
+    char path[TALLY_PATH_MOST];
     report_sheet *s = &v->page.sheet;
 
     sheet_begin(s, "Tally tune");
-    write_best(v, best);
+    write_best(v, tally_search_best(v->search));
     TALLY_TRY(write_effects(v));
     TALLY_TRY(write_trials(v));
     sheet_end(s, "Written by tally " TALLY_VERSION ".");
-    return tally_strbuf_status(&s->text);
+    TALLY_TRY(tally_arena_check(&v->page.memory, "the page"));
+    TALLY_TRY(tally_strbuf_status(&s->text));
+    TALLY_TRY(tally_path(path, "%s/report.html", v->plan->out));
+    TALLY_TRY(tally_file_replace(path, s->text.at, s->text.n));
+    if (to) cli_say(to, "The report is in ", path);
+    return TALLY_OK;
 }
 
 /* "Hyperparameter importance: lr 81 %, batch-size 6 %" */
@@ -217,23 +214,12 @@ static void print_importance(const view *v, FILE *to)
 tally_status tune_page_write(const tune_plan *plan, const tally_search *s,
                              uint64_t validate, FILE *to)
 {
-    view *v = calloc(1, sizeof *v);
-    char path[TALLY_PATH_MOST];
+    view v = {.plan = plan, .search = s, .validate = validate};
 
-    if (!v) return TALLY_FAIL(MEMORY, "no memory for the page");
-    *v = (view){.plan = plan, .search = s, .validate = validate};
-    tally_status status = tally_effects_find(s, v->effects, &v->known);
-    if (!status && to) print_importance(v, to);
-    if (!status && plan->out) {
-        status = write_sheet(v, tally_search_best(s));
-        if (!status) status = tally_path(path, "%s/report.html", plan->out);
-        if (!status)
-            status =
-                tally_file_replace(path, v->page.sheet.text.at, v->page.sheet.text.n);
-        if (!status && to) cli_say(to, "The report is in ", path);
-    }
-    tally_strbuf_close(&v->page.sheet.text);
-    tally_arena_free(&v->page.memory);
-    free(v);
+    TALLY_TRY(tally_effects_find(s, v.effects, &v.known));
+    if (to) print_importance(&v, to);
+    const tally_status status = plan->out ? write_page(&v, to) : TALLY_OK;
+
+    report_page_close(&v.page);
     return status;
 }

@@ -103,8 +103,7 @@ tally_status tune_record_read(json_t **record, const char *folder)
     free(text);
     if (!*record)
         return TALLY_FAIL(FORMAT, "%s: line %d: %s", path, why.line, why.text);
-    const char *is = json_string_value(json_object_get(*record, "format"));
-    if (is && strcmp(is, format) == 0) return TALLY_OK;
+    if (strcmp(tally_json_text_at(*record, "format"), format) == 0) return TALLY_OK;
     json_decref(*record);
     *record = NULL;
     return TALLY_FAIL(
@@ -138,18 +137,14 @@ static tally_status take(tune_plan *plan, const json_t *record)
 
 tally_status tune_record_take(tune_plan *plan, const json_t *record)
 {
-    tally_status status = take(plan, record);
-
-    if (!status) return TALLY_OK;
-    return tally_fail(TALLY_FORMAT, __FILE__, __LINE__, __func__, "%s/tune.json: %s",
-                      plan->out, tally_error_sentence());
+    if (!take(plan, record)) return TALLY_OK;
+    return TALLY_FAIL(FORMAT, "%s/tune.json: %s", plan->out, tally_error_sentence());
 }
 
 static bool take_trial(const tune_plan *plan, const json_t *json, tally_trial *t)
 {
     const json_t *values = json_object_get(json, "values"),
                  *judged = json_object_get(json, "judged");
-    const char *why = json_string_value(json_object_get(json, "why"));
 
     *t = (tally_trial){.state = TALLY_TRIAL_ENDED,
                        .loss = tally_json_number_at(json, "loss", (double)INFINITY),
@@ -157,7 +152,7 @@ static bool take_trial(const tune_plan *plan, const json_t *json, tally_trial *t
                        .seconds = tally_json_number_at(json, "seconds", (double)NAN),
                        .epochs = count_of(json, "epochs"),
                        .cut = json_is_true(json_object_get(json, "cut"))};
-    snprintf(t->why, sizeof t->why, "%s", why ? why : "");
+    snprintf(t->why, sizeof t->why, "%s", tally_json_text_at(json, "why"));
     for (size_t i = 0; i < TALLY_RUNGS_MOST; i++) {
         const json_t *loss = json_array_get(judged, i);
 

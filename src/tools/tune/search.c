@@ -55,7 +55,6 @@ static tally_status print_result(const tune_job *j, const tune_group *g, double 
     const tally_search *s = &g->scheduler->search;
     const tally_trial *best = tally_search_best(s);
     TALLY_SCOPED_STRBUF command = {0};
-    char time[CLI_QUANTITY_MOST];
 
     if (!best) return fail_all(s);
     if (!j->plan.quiet) tune_settings_check_edges(&j->plan, best->at, "this search");
@@ -64,7 +63,7 @@ static tally_status print_result(const tune_job *j, const tune_group *g, double 
         fprintf(
             stderr,
             "%zu trial%s in %s%s; the best is trial %zu, with validation loss %.4g:\n",
-            s->count, tally_text_plural(s->count), cli_words_seconds(seconds, time),
+            s->count, tally_text_plural(s->count), CLI_SECONDS(seconds),
             g->all->ops->spend ? " (simulated)" : "", (size_t)(best - s->trials) + 1,
             best->loss);
     tune_settings_command(&j->plan, best->at, g->validate, &command);
@@ -100,12 +99,11 @@ static tally_status agree(tally_comm *all, tally_status mine)
 
 static tally_status prepare(tune_group *g)
 {
+    __attribute__((cleanup(tally_search_close)))
     tally_search s = {.ranges = g->plan->ranges, .range_count = g->plan->range_count};
 
     TALLY_TRY(tally_search_open(&s, g->plan->search));
-    tally_status status = tune_group_prepare(g, &s);
-    tally_search_close(&s);
-    return status;
+    return tune_group_prepare(g, &s);
 }
 
 static tally_status search(const tune_job *j, tune_group *g)
@@ -159,27 +157,18 @@ tally_status tune_search_run(tally_comm *c, void *context)
 
 /* ---- for other commands ---- */
 
-static tally_status find_best(tune_group *g, tally_trial *best)
-{
-    tune_scheduler *d = g->scheduler;
-
-    TALLY_TRY(prepare(g));
-    TALLY_TRY(agree(g->all, d ? tune_scheduler_open(d, g->all, g->plan, g->validate)
-                              : TALLY_OK));
-    TALLY_TRY(tune_group_work(g));
-    const tally_trial *found = d ? tally_search_best(&d->search) : NULL;
-
-    TALLY_TRY(agree(g->all, d && !found ? fail_all(&d->search) : TALLY_OK));
-    if (found) *best = *found;
-    return comm_broadcast(g->all, 0, best, sizeof *best);
-}
-
 tally_status tune_search_best(tune_plan *plan, tally_comm *c, tally_trial *best)
 {
-    tune_scheduler scheduler = {0};
-    const tally_status status =
-        find_best(&(tune_group){plan, c, c, c->rank == 0 ? &scheduler : NULL}, best);
+    __attribute__((cleanup(tune_scheduler_close))) tune_scheduler scheduler = {0};
+    tune_scheduler *d = c->rank == 0 ? &scheduler : NULL;
+    tune_group g = {plan, c, c, d};
 
-    tune_scheduler_close(&scheduler);
-    return status;
+    TALLY_TRY(prepare(&g));
+    TALLY_TRY(agree(c, d ? tune_scheduler_open(d, c, plan, g.validate) : TALLY_OK));
+    TALLY_TRY(tune_group_work(&g));
+    const tally_trial *found = d ? tally_search_best(&d->search) : NULL;
+
+    TALLY_TRY(agree(c, d && !found ? fail_all(&d->search) : TALLY_OK));
+    if (found) *best = *found;
+    return comm_broadcast(c, 0, best, sizeof *best);
 }

@@ -100,15 +100,13 @@ static tally_status check_values(const tally_range *r)
 {
     int last = r->count ? r->count - 1 : 1;
     char text[TALLY_CHOSEN_MOST];
-    settings request = {0};
-    tally_status status = TALLY_OK;
+    SCOPED_SETTINGS request = {0};
 
-    for (int i = 0; !status && i <= last; i++) {
+    for (int i = 0; i <= last; i++) {
         tally_range_print(r, r->count ? (i + 0.5) / r->count : i, text);
-        status = tally_settings_set(&request, r->name, text);
+        TALLY_TRY(tally_settings_set(&request, r->name, text));
     }
-    tally_settings_close(&request);
-    return status;
+    return TALLY_OK;
 }
 
 tally_status tune_settings_vary(tune_plan *plan, const char *text)
@@ -175,10 +173,9 @@ static void add_setting(const setting *x, tally_strbuf *text)
 void tune_settings_command(const tune_plan *plan, const double *at, uint64_t validate,
                            tally_strbuf *text)
 {
-    settings request = {0};
+    SCOPED_SETTINGS request = {0};
 
     if (tune_settings_take(&request, plan, at, validate)) text->failed = true;
-    const settings *s = &request;
     report_add(text, "tally ");
     if (plan->together > 1)
         report_add(text, "launch -n %llu ", (unsigned long long)plan->together);
@@ -188,9 +185,8 @@ void tune_settings_command(const tune_plan *plan, const double *at, uint64_t val
         tally_advice_add_word(text, plugins_at(i)->path);
     }
 
-    for (size_t i = 0; i < s->count; i++)
-        if (is_effective(s, &s->at[i])) add_setting(&s->at[i], text);
-    tally_settings_close(&request);
+    for (size_t i = 0; i < request.count; i++)
+        if (is_effective(&request, &request.at[i])) add_setting(&request.at[i], text);
 }
 
 void tune_settings_values(const tune_plan *plan, const double *at, tally_strbuf *text)

@@ -25,11 +25,17 @@ typedef struct trial {
     step_hook hook;
 } trial;
 
-static tally_status ask(const tune_group *g, const tune_report *report,
-                        tune_reply *reply)
+/* The first rank of c asks the scheduler, and all get the reply. */
+static tally_status ask(const trial *t, tally_comm *c, tune_reply *reply)
 {
-    return g->scheduler ? tune_scheduler_answer(g->scheduler, report, reply)
-                        : tune_scheduler_ask(g->all, report, reply);
+    const tune_group *g = t->group;
+    tally_status status = TALLY_OK;
+
+    if (c->rank == 0)
+        status = g->scheduler ? tune_scheduler_answer(g->scheduler, &t->report, reply)
+                              : tune_scheduler_ask(g->all, &t->report, reply);
+    TALLY_TRY(tally_agree(c, status));
+    return comm_broadcast(c, 0, reply, sizeof *reply);
 }
 
 /* ---- during a trial ---- */
@@ -48,13 +54,10 @@ static void take_result(trial *t, const tally_run *run)
 static tally_status check_pruning(trial *t, tally_run *run)
 {
     tune_reply reply = {0};
-    tally_status status = TALLY_OK;
 
     take_result(t, run);
     t->report.check_epoch = t->report.epochs;
-    if (run->crew->rank == 0) status = ask(t->group, &t->report, &reply);
-    TALLY_TRY(tally_agree(run->crew, status));
-    TALLY_TRY(comm_broadcast(run->crew, 0, &reply, sizeof reply));
+    TALLY_TRY(ask(t, run->crew, &reply));
     t->report.check_epoch = 0;
     t->reply.next_check = reply.next_check;
     t->report.cut = run->enough = !reply.continues;
@@ -148,11 +151,7 @@ tally_status tune_group_work(tune_group *g)
     trial t = {.group = g, .report = {.trial = -1}};
 
     do {
-        tally_status status = TALLY_OK;
-
-        if (g->comm->rank == 0) status = ask(g, &t.report, &t.reply);
-        TALLY_TRY(tally_agree(g->comm, status));
-        TALLY_TRY(comm_broadcast(g->comm, 0, &t.reply, sizeof t.reply));
+        TALLY_TRY(ask(&t, g->comm, &t.reply));
         if (t.reply.trial >= 0) TALLY_TRY(run_trial(&t));
     } while (t.reply.trial >= 0);
     return g->scheduler ? tune_scheduler_serve(g->scheduler, true) : TALLY_OK;
