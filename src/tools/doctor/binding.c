@@ -3,16 +3,10 @@
 
 #include "tools/doctor/doctor.h"
 
-typedef struct record {
-    bool told; /* how many threads: by a variable; bindings are known already */
-} record;
-
-static tally_status look(const doctor *d, void *mine)
+/* Whether a variable says how many threads; the bindings are known already. */
+static tally_status look(const doctor *, void *sets_threads)
 {
-    record *r = mine;
-
-    (void)d;
-    r->told = tally_binding_sets_threads();
+    *(bool *)sets_threads = tally_binding_sets_threads();
     return TALLY_OK;
 }
 
@@ -22,12 +16,12 @@ static void judge(doctor *d, const void *all)
     int ranks = d->comm->size;
     tally_advice advice = {.fix = ""};
 
-    const record *r = all;
+    const bool *sets_threads = all;
 
     if (tally_binding_starves(b, ranks, d->launcher, &advice) ||
         tally_binding_collides(b, ranks, d->launcher, &advice))
         doctor_say(d, DOCTOR_WRONG, advice.fix, "%s", advice.said);
-    else if (!r->told && tally_binding_idles(b, ranks, d->launcher, &advice))
+    else if (!*sets_threads && tally_binding_idles(b, ranks, d->launcher, &advice))
         doctor_say(d, DOCTOR_WARNING, advice.fix, "%s", advice.said);
     else if (tally_binding_wanders(b, ranks, d->launcher, &advice))
         doctor_say(d, DOCTOR_WARNING, advice.fix, "%s", advice.said);
@@ -37,4 +31,4 @@ static void judge(doctor *d, const void *all)
 
 const doctor_check tally_check_binding = {
     "binding", "CPU binding: ranks that share CPUs, or have fewer CPUs than threads",
-    sizeof(record), look, judge};
+    sizeof(bool), look, judge};

@@ -13,7 +13,7 @@
 typedef struct record {
     char differs[512]; /* who runs another program than rank 0; the same on all ranks */
     char program[256]; /* where it is */
-    int used, best;    /* tally_isa */
+    tally_isa used, best;
 } record;
 
 static tally_status look(const doctor *d, void *mine)
@@ -22,8 +22,8 @@ static tally_status look(const doctor *d, void *mine)
 
     if (readlink("/proc/self/exe", r->program, sizeof r->program - 1) < 0)
         snprintf(r->program, sizeof r->program, "tally");
-    r->used = (int)tally_isa_used();
-    r->best = (int)tally_isa_best();
+    r->used = tally_isa_used();
+    r->best = tally_isa_best();
     tally_status status = tally_identity_check_program(d->comm);
     if (status != TALLY_MISMATCH) return status;
     snprintf(r->differs, sizeof r->differs, "%s", tally_error_sentence());
@@ -58,39 +58,35 @@ static void judge_compiler(doctor *d, const record *r)
         doctor_say(d, DOCTOR_OK, NULL,
                    "tally " TALLY_VERSION ", %s, optimized, %s, %s kernels",
                    sizeof(tally_real) == 8 ? "double" : "float", asserts,
-                   tally_isa_name((tally_isa)r->used));
+                   tally_isa_name(r->used));
 }
 
 static void judge(doctor *d, const void *all)
 {
     const record *r = all;
-    char fix[600], who[96];
 
     judge_compiler(d, r);
-    if (r->differs[0]) {
-        snprintf(fix, sizeof fix, "copy %s and its libtally to every host", r->program);
-        doctor_say(d, DOCTOR_WRONG, fix, "%s", r->differs);
-    }
+    if (r->differs[0])
+        doctor_say(
+            d, DOCTOR_WRONG,
+            cli_format(&d->texts, "copy %s and its libtally to every host", r->program),
+            "%s", r->differs);
     for (int i = 0; i < d->comm->size; i++) {
         if (r[i].used < r[i].best) {
             doctor_say(
                 d, DOCTOR_WARNING, "unset TALLY_ISA",
                 "%s uses %s kernels because of TALLY_ISA, but its CPU supports %s",
-                cli_places_name(d->comm, d->places, i, who),
-                tally_isa_name((tally_isa)r[i].used),
-                tally_isa_name((tally_isa)r[i].best));
+                doctor_who(d, i), tally_isa_name(r[i].used), tally_isa_name(r[i].best));
             return;
         }
         if (r[i].best != r[0].best) {
-            snprintf(fix, sizeof fix, "exclude that host, or export TALLY_ISA=%s",
-                     tally_isa_name(
-                         (tally_isa)(r[i].best < r[0].best ? r[i].best : r[0].best)));
+            const char *fix = cli_format(
+                &d->texts, "exclude that host, or export TALLY_ISA=%s",
+                tally_isa_name(r[i].best < r[0].best ? r[i].best : r[0].best));
             doctor_say(
                 d, DOCTOR_WARNING, fix,
                 "%s supports %s, rank 0 %s: the faster rank waits for the slower",
-                cli_places_name(d->comm, d->places, i, who),
-                tally_isa_name((tally_isa)r[i].best),
-                tally_isa_name((tally_isa)r[0].best));
+                doctor_who(d, i), tally_isa_name(r[i].best), tally_isa_name(r[0].best));
             return;
         }
     }

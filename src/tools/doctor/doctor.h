@@ -12,6 +12,7 @@
 #include "comm/nodes.h"
 #include "run/health/binding.h"
 #include "tools/console/places.h"
+#include "tools/console/words.h"
 
 typedef enum doctor_level {
     DOCTOR_OK,
@@ -62,6 +63,7 @@ struct doctor {
     cli_table findings; /* rank 0's */
     const doctor_check *check;
     int count[DOCTOR_LEVELS]; /* of findings; rank 0's */
+    tally_arena texts;        /* owns the strings that the functions below return */
 };
 
 /* Fills in d->udp.  Call it before the watchdog is opened.  Collective. */
@@ -80,15 +82,16 @@ void doctor_say(doctor *d, doctor_level level, const char *fix, const char *form
     __attribute__((format(printf, 4, 5)));
 
 /* "mpirun --mca NAME VALUE", or the same for another launcher. */
-void doctor_fix_setting(const doctor *d, const char *name, const char *value,
-                        char fix[192]);
+const char *doctor_fix_setting(doctor *d, const char *name, const char *value);
 
 /* "mpirun -x NAME=VALUE", or the same for another launcher. */
-void doctor_fix_variable(const doctor *d, const char *name, const char *value,
-                         char fix[192]);
+const char *doctor_fix_variable(doctor *d, const char *name, const char *value);
 
 /* " on node7": the host of a rank; "" when there is one host. */
-const char *doctor_where(const doctor *d, int rank, char text[128]);
+const char *doctor_where(doctor *d, int rank);
+
+/* "rank 2 on node7", or "rank 2". */
+const char *doctor_who(doctor *d, int rank);
 
 /* The ranks and threads on the machine of a rank, and its processors. */
 tally_crowd doctor_crowd(const doctor *d, int rank);
@@ -101,9 +104,9 @@ bool doctor_leads(const doctor *d, int rank);
 const char *doctor_sysctl(const doctor *d, const char *name, char word[16]);
 
 /* A few whole units of bytes: "64 MiB". */
-const char *doctor_bytes(double bytes, char text[16]);
+const char *doctor_bytes(doctor *d, double bytes);
 
 /* "2 processors", or "quota of 1.5 processors": what the ranks of a machine share. */
-const char *doctor_processors(const tally_crowd *c, char text[48]);
+const char *doctor_processors(doctor *d, const tally_crowd *c);
 
 #endif

@@ -26,12 +26,6 @@ static bool is_public(uint32_t address)
     return address != 0;
 }
 
-static tally_status look(const doctor *d, void *mine)
-{
-    if (d->comm->nodes > 1) doctor_list_interfaces(mine);
-    return TALLY_OK;
-}
-
 static void judge(doctor *d, const void *records)
 {
     const doctor_interfaces *all = records;
@@ -65,4 +59,4 @@ static void judge(doctor *d, const void *records)
 
 const doctor_check tally_check_exposure = {
     "exposure", "whether MPI uses a public address without encryption",
-    sizeof(doctor_interfaces), look, judge};
+    sizeof(doctor_interfaces), doctor_look_at_interfaces, judge};

@@ -35,31 +35,31 @@ void doctor_say(doctor *d, doctor_level level, const char *fix, const char *form
     if (fix) printf("%18s -> %s\n", "", fix);
 }
 
-void doctor_fix_setting(const doctor *d, const char *name, const char *value,
-                        char fix[192])
+const char *doctor_fix_setting(doctor *d, const char *name, const char *value)
 {
     if (d->launcher == TALLY_OPEN_MPI)
-        snprintf(fix, 192, "mpirun --mca %s %s", name, value);
-    else
-        snprintf(fix, 192, "export OMPI_MCA_%s=%s", name, value);
+        return cli_format(&d->texts, "mpirun --mca %s %s", name, value);
+    return cli_format(&d->texts, "export OMPI_MCA_%s=%s", name, value);
 }
 
-void doctor_fix_variable(const doctor *d, const char *name, const char *value,
-                         char fix[192])
+const char *doctor_fix_variable(doctor *d, const char *name, const char *value)
 {
     if (d->launcher == TALLY_OPEN_MPI)
-        snprintf(fix, 192, "mpirun -x %s=%s", name, value);
-    else if (d->launcher == TALLY_HYDRA)
-        snprintf(fix, 192, "mpiexec -genv %s %s", name, value);
-    else
-        snprintf(fix, 192, "export %s=%s", name, value);
+        return cli_format(&d->texts, "mpirun -x %s=%s", name, value);
+    if (d->launcher == TALLY_HYDRA)
+        return cli_format(&d->texts, "mpiexec -genv %s %s", name, value);
+    return cli_format(&d->texts, "export %s=%s", name, value);
 }
 
-const char *doctor_where(const doctor *d, int rank, char text[128])
+const char *doctor_where(doctor *d, int rank)
 {
-    text[0] = '\0';
-    if (d->comm->nodes > 1) snprintf(text, 128, " on %s", d->places[rank].host);
-    return text;
+    return d->comm->nodes > 1 ? cli_format(&d->texts, " on %s", d->places[rank].host)
+                              : "";
+}
+
+const char *doctor_who(doctor *d, int rank)
+{
+    return cli_format(&d->texts, "rank %d%s", rank, doctor_where(d, rank));
 }
 
 tally_crowd doctor_crowd(const doctor *d, int rank)
@@ -78,13 +78,12 @@ bool doctor_leads(const doctor *d, int rank)
     return d->comm->topology->place[rank] == 0;
 }
 
-const char *doctor_bytes(double bytes, char text[16])
+const char *doctor_bytes(doctor *d, double bytes)
 {
     static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB"};
     int k = 0;
 
     for (; bytes >= 1000 && k < 4; k++)
         bytes /= 1024;
-    snprintf(text, 16, "%s %s", TALLY_DIGITS(bytes, 3), units[k]);
-    return text;
+    return cli_format(&d->texts, "%s %s", TALLY_DIGITS(bytes, 3), units[k]);
 }

@@ -92,28 +92,25 @@ static void judge(doctor *d, const void *all)
 {
     const record *r = all;
     int sharers = 0;
-    char where[128], left[16];
 
     if (!d->folder) return;
     for (int i = 0; i < d->comm->size; i++) {
-        doctor_where(d, i, where);
         sharers += r[i].sees;
         if (r[i].error == 0 && r[i].left >= too_little) continue;
         doctor_say(d, DOCTOR_WRONG, "--output DIR, a writable folder with free space",
                    r[i].error ? "%s%s cannot be written: %s" : "%s%s has %s left",
-                   r[i].path, where,
-                   r[i].error ? strerror(r[i].error) : doctor_bytes(r[i].left, left));
+                   r[i].path, doctor_where(d, i),
+                   r[i].error ? strerror(r[i].error) : doctor_bytes(d, r[i].left));
         return;
     }
     if (r->left < little)
         doctor_say(d, DOCTOR_WARNING, "a smaller --keep, or another --output",
                    "%s has %s left: a checkpoint takes 4 bytes per parameter, and as "
                    "much for each optimizer state vector",
-                   r->path, doctor_bytes(r->left, left));
+                   r->path, doctor_bytes(d, r->left));
     else
         doctor_say(
-            d, DOCTOR_OK, NULL, "%s has %s left%s", r->path,
-            doctor_bytes(r->left, left),
+            d, DOCTOR_OK, NULL, "%s has %s left%s", r->path, doctor_bytes(d, r->left),
             d->comm->nodes == 1 ? ""
             : sharers == d->comm->size
                 ? ", and is shared by all hosts"

@@ -139,6 +139,12 @@ void doctor_list_interfaces(doctor_interfaces *list)
     freeifaddrs(all);
 }
 
+tally_status doctor_look_at_interfaces(const doctor *, void *list)
+{
+    doctor_list_interfaces(list);
+    return TALLY_OK;
+}
+
 const doctor_interface *doctor_min_mtu(const doctor_interfaces *list)
 {
     const doctor_interface *min = NULL;

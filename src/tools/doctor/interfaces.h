@@ -3,6 +3,8 @@
 #ifndef TALLY_TOOLS_DOCTOR_INTERFACES_H
 #define TALLY_TOOLS_DOCTOR_INTERFACES_H
 
+#include "tools/doctor/doctor.h"
+
 #include <stdint.h>
 
 enum { DOCTOR_MAX_INTERFACES = 8 };
@@ -27,6 +29,9 @@ typedef struct doctor_interfaces {
 /* Lists the interfaces that are up, without the loopback.  If there are too many, the used
  * ones. */
 void doctor_list_interfaces(doctor_interfaces *list);
+
+/* The same as the `look` of a check. */
+tally_status doctor_look_at_interfaces(const doctor *d, void *list);
 
 /* The used IPv4 interface with the smallest MTU, or NULL. */
 const doctor_interface *doctor_min_mtu(const doctor_interfaces *list);

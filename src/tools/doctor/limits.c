@@ -40,26 +40,26 @@ static tally_status look(const doctor *d, void *mine)
     return TALLY_OK;
 }
 
-static const char *name_limit(double limit, char text[16])
+static const char *name_limit(doctor *d, double limit)
 {
-    return limit < 0 ? "unlimited" : doctor_bytes(limit, text);
+    return limit < 0 ? "unlimited" : doctor_bytes(d, limit);
 }
 
 /* An eighth is left for routers, file servers and other machines. */
 static void judge_neighbors(doctor *d, const record *r)
 {
     const long hosts = d->comm->nodes;
-    char fix[96], where[128];
 
     for (int i = 0; hosts > 1 && i < d->comm->size; i++) {
         if (!r[i].neighbors || r[i].neighbors >= hosts + hosts / 8) continue;
-        snprintf(fix, sizeof fix,
-                 "on every host: sudo sysctl -w net.ipv4.neigh.default.gc_thresh3=%ld",
-                 4 * hosts);
+        const char *fix = cli_format(
+            &d->texts,
+            "on every host: sudo sysctl -w net.ipv4.neigh.default.gc_thresh3=%ld",
+            4 * hosts);
         doctor_say(
             d, DOCTOR_WARNING, fix,
             "the neighbor table%s holds %ld entries, too few for %ld hosts on one network (gc_thresh3)",
-            doctor_where(d, i, where), r[i].neighbors, hosts);
+            doctor_where(d, i), r[i].neighbors, hosts);
         return;
     }
 }
@@ -68,29 +68,28 @@ static void judge(doctor *d, const void *all)
 {
     const record *r = all;
     double files = 128 + 8 * (double)d->comm->size;
-    char fix[64], where[128], locked[16], core[16];
 
     judge_neighbors(d, r);
     for (int i = 0; i < d->comm->size; i++) {
-        doctor_where(d, i, where);
         if (r[i].files >= 0 && r[i].files < files) {
-            snprintf(fix, sizeof fix, "ulimit -n %.0f", files < 4096 ? 4096 : files);
-            doctor_say(d, DOCTOR_WRONG, fix,
-                       "a process may open %.0f files%s, but %d ranks may need %.0f",
-                       r[i].files, where, d->comm->size, files);
+            doctor_say(
+                d, DOCTOR_WRONG,
+                cli_format(&d->texts, "ulimit -n %.0f", files < 4096 ? 4096 : files),
+                "a process may open %.0f files%s, but %d ranks may need %.0f",
+                r[i].files, doctor_where(d, i), d->comm->size, files);
             return;
         }
         if (r[i].locks && r[i].locked >= 0) {
             doctor_say(d, DOCTOR_WARNING,
                        "ulimit -l unlimited; in a service: LimitMEMLOCK=infinity",
                        "a process may lock %s of memory%s, but InfiniBand needs more",
-                       doctor_bytes(r[i].locked, locked), where);
+                       doctor_bytes(d, r[i].locked), doctor_where(d, i));
             return;
         }
     }
     doctor_say(d, DOCTOR_OK, NULL,
                "open files %.0f, locked memory %s, core file size %s", r->files,
-               name_limit(r->locked, locked), name_limit(r->core, core));
+               name_limit(d, r->locked), name_limit(d, r->core));
 }
 
 const doctor_check tally_check_limits = {

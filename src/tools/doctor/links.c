@@ -42,12 +42,12 @@ static void report_host(doctor *d, const link_table *t, int node)
 {
     const char *name = host_name(d, node);
     const tally_link_cost link = t->hosts[node].link;
-    char fix[256], text[TALLY_SLOW_TEXT_MAX];
+    char text[TALLY_SLOW_TEXT_MAX];
 
-    snprintf(fix, sizeof fix,
-             "exclude host %s, or check its link with ethtool, ip -s link and "
-             "tally bench net",
-             name);
+    const char *fix = cli_format(
+        &d->texts,
+        "exclude host %s, or check its link with ethtool, ip -s link and tally bench net",
+        name);
     doctor_say(d, level_of(link, t->within), fix, "%s",
                tally_describe_slow_host(name, link, t->within, text));
 }

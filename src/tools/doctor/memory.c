@@ -92,52 +92,48 @@ static tally_status look(const doctor *d, void *mine)
 static void judge_room(doctor *d, const record *all, int leader, int width)
 {
     const record *r = &all[leader];
-    char where[128], left[16], size[16], fix[TALLY_SHARED_MOST + 96];
+    const char *where = doctor_where(d, leader);
 
-    doctor_where(d, leader, where);
-    if (r->size <= 0 || !r->writable) {
-        snprintf(fix, sizeof fix, "mount -t tmpfs -o mode=1777,size=2g tmpfs %s",
-                 r->place);
-        doctor_say(d, DOCTOR_WRONG, fix, "the %d ranks%s cannot share memory: %s is %s",
-                   width, where, r->place, r->size > 0 ? "not writable" : "missing");
-    } else if (r->left < room_least) {
-        snprintf(
-            fix, sizeof fix,
-            "mount -o remount,size=2g %s; for a container: docker run --shm-size=2g",
-            r->place);
-        doctor_say(d, DOCTOR_WARNING, fix, "%s%s has %s left of %s", r->place, where,
-                   doctor_bytes(r->left, left), doctor_bytes(r->size, size));
-    }
-    if (r->no_windows[0] && r->writable) {
-        doctor_fix_setting(d, "osc", "sm", fix);
+    if (r->size <= 0 || !r->writable)
+        doctor_say(d, DOCTOR_WRONG,
+                   cli_format(&d->texts, "mount -t tmpfs -o mode=1777,size=2g tmpfs %s",
+                              r->place),
+                   "the %d ranks%s cannot share memory: %s is %s", width, where,
+                   r->place, r->size > 0 ? "not writable" : "missing");
+    else if (r->left < room_least)
+        doctor_say(
+            d, DOCTOR_WARNING,
+            cli_format(
+                &d->texts,
+                "mount -o remount,size=2g %s; for a container: docker run --shm-size=2g",
+                r->place),
+            "%s%s has %s left of %s", r->place, where, doctor_bytes(d, r->left),
+            doctor_bytes(d, r->size));
+    if (r->no_windows[0] && r->writable)
         doctor_say(d, DOCTOR_WARNING,
-                   tally_library_kind() == TALLY_OPEN_MPI ? fix : NULL, "%s%s",
-                   r->no_windows, where);
-    }
+                   tally_library_kind() == TALLY_OPEN_MPI
+                       ? doctor_fix_setting(d, "osc", "sm")
+                       : NULL,
+                   "%s%s", r->no_windows, where);
 }
 
 /* A rank that may not read another, though Open MPI counts on it, loses messages. */
 static void judge_reading(doctor *d, const record *all, int rank)
 {
     const record *r = &all[rank];
-    char fix[192], who[96];
-    bool none = strcmp(r->mechanism, "none") == 0;
+    const char *who = doctor_who(d, rank);
 
-    cli_places_name(d->comm, d->places, rank, who);
-    if (r->reading && strcmp(r->mechanism, "cma") == 0) {
-        doctor_fix_setting(d, setting, "none", fix);
-        doctor_say(d, DOCTOR_WRONG, fix,
+    if (r->reading && strcmp(r->mechanism, "cma") == 0)
+        doctor_say(d, DOCTOR_WRONG, doctor_fix_setting(d, setting, "none"),
                    "%s may not read the memory of other ranks on its host (%s; "
                    "ptrace_scope %s), which %s=cma requires",
                    who, strerror(r->reading), r->scope[0] ? r->scope : "unknown",
                    setting);
-    } else if (none && !r->reading) {
-        doctor_fix_setting(d, setting, "cma", fix);
-        doctor_say(d, DOCTOR_WARNING, fix,
+    else if (!r->reading && strcmp(r->mechanism, "none") == 0)
+        doctor_say(d, DOCTOR_WARNING, doctor_fix_setting(d, setting, "cma"),
                    "%s=none: large messages within a host are copied twice, although "
                    "%s supports single-copy transfers",
                    setting, who);
-    }
 }
 
 /* The first rank of a node that has trouble to read; the second, when none has. */
@@ -156,7 +152,6 @@ static void judge(doctor *d, const void *all)
 {
     const record *r = all;
     int before = d->count[DOCTOR_WARNING] + d->count[DOCTOR_WRONG];
-    char left[16];
 
     for (int node = 0; node < d->comm->topology->count; node++) {
         int leader = doctor_leader(d, node), reader = find_reader(d, r, node);
@@ -168,7 +163,7 @@ static void judge(doctor *d, const void *all)
     }
     if (r->size > 0)
         doctor_say(d, DOCTOR_OK, NULL, "%s has %s left%s%s", r->place,
-                   doctor_bytes(r->left, left),
+                   doctor_bytes(d, r->left),
                    r->mechanism[0] ? "; single-copy mechanism: " : "", r->mechanism);
 }
 

@@ -32,24 +32,21 @@ static const char *name_kind(tally_launcher kind)
 }
 
 /* What starts programs of the MPI that this one has, as Debian calls it. */
-static void name_starter(const doctor *d, char fix[160])
+static const char *name_starter(doctor *d)
 {
     unsigned long long n = tally_launcher_count(getenv);
     tally_launcher mine = tally_library_kind();
 
     if (n == 0) n = 2;
+    if (mine == TALLY_NO_LAUNCHER)
+        return "apt-get install libopenmpi-dev openmpi-bin, and build tally again";
     if (mine != TALLY_OPEN_MPI && mine != TALLY_HYDRA)
-        snprintf(fix, 160,
-                 mine == TALLY_NO_LAUNCHER
-                     ? "apt-get install libopenmpi-dev openmpi-bin, and build "
-                       "tally again"
-                     : "start it with the mpiexec of its own MPI");
-    else if (d->launcher == TALLY_SRUN)
-        snprintf(fix, 160, "srun --mpi=%s -n %llu tally ...",
-                 mine == TALLY_OPEN_MPI ? "pmix" : "pmi2", n);
-    else
-        snprintf(fix, 160, "%s -n %llu tally ...",
-                 mine == TALLY_OPEN_MPI ? "mpirun.openmpi" : "mpiexec.mpich", n);
+        return "start it with the mpiexec of its own MPI";
+    if (d->launcher == TALLY_SRUN)
+        return cli_format(&d->texts, "srun --mpi=%s -n %llu tally ...",
+                          mine == TALLY_OPEN_MPI ? "pmix" : "pmi2", n);
+    return cli_format(&d->texts, "%s -n %llu tally ...",
+                      mine == TALLY_OPEN_MPI ? "mpirun.openmpi" : "mpiexec.mpich", n);
 }
 
 /* Of the launcher that MPIEXEC names, or else the mpirun that a shell finds, or else srun. */
@@ -76,16 +73,14 @@ static void judge_launcher(doctor *d, const record *r)
     tally_launcher mine = tally_library_kind();
     tally_launcher with = d->launcher == TALLY_NO_LAUNCHER ? ask_mpirun() : d->launcher;
     bool knows = with == TALLY_OPEN_MPI || with == TALLY_HYDRA;
-    char fix[160];
 
-    name_starter(d, fix);
     if (d->launcher == TALLY_NO_LAUNCHER && with == TALLY_NO_LAUNCHER)
         doctor_say(d, DOCTOR_WARNING, "apt-get install openmpi-bin",
                    "there is no mpirun on PATH; tally was built with %s",
                    mine == TALLY_NO_LAUNCHER ? "no MPI" : r->library);
     else if (knows && with != mine)
-        doctor_say(d, d->launcher == with ? DOCTOR_WRONG : DOCTOR_WARNING, fix,
-                   "%s belongs to %s, but tally was built with %s",
+        doctor_say(d, d->launcher == with ? DOCTOR_WRONG : DOCTOR_WARNING,
+                   name_starter(d), "%s belongs to %s, but tally was built with %s",
                    d->launcher == with ? "the launcher" : "mpirun on PATH",
                    name_kind(with), mine == TALLY_NO_LAUNCHER ? "no MPI" : r->library);
     else
@@ -101,18 +96,15 @@ static void judge_launcher(doctor *d, const record *r)
 static void judge(doctor *d, const void *all)
 {
     const record *r = all;
-    char fix[160], who[96];
 
     if (d->alone) {
-        name_starter(d, fix);
-        doctor_say(d, DOCTOR_WRONG, fix, "%s", d->alone);
+        doctor_say(d, DOCTOR_WRONG, name_starter(d), "%s", d->alone);
         return;
     }
     for (int i = 1; i < d->comm->size; i++) {
         if (strcmp(r[i].library, r->library) == 0) continue;
         doctor_say(d, DOCTOR_WRONG, "install the same version on all hosts",
-                   "%s has %s, rank 0 has %s",
-                   cli_places_name(d->comm, d->places, i, who), r[i].library,
+                   "%s has %s, rank 0 has %s", doctor_who(d, i), r[i].library,
                    r->library);
         return;
     }

@@ -5,6 +5,7 @@
  * first.  Like TCP, they adapt to a smaller MTU that ICMP reports. */
 
 #include "base/allocation.h"
+#include "comm/collective/blocking.h"
 #include "comm/comm.h"
 #include "tools/doctor/doctor.h"
 #include "tools/doctor/interfaces.h"
@@ -74,13 +75,11 @@ static bool receive_probe(const tally_datagrams *channel, int size)
 /* *min <- the smallest of the ranks' values. */
 static tally_status find_min(tally_comm *c, int mine, int *min)
 {
-    TALLY_SCOPED int *all = tally_allocate((size_t)c->size, sizeof *all);
+    TALLY_SCOPED int *all = NULL;
 
-    TALLY_TRY(tally_agree(
-        c, all ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for %d ranks", c->size)));
-    TALLY_TRY(comm_gather_all(c, &mine, sizeof mine, all));
+    TALLY_TRY(tally_gather_new(c, &mine, sizeof mine, &all));
     *min = mine;
-    for (int r = 0; all && r < c->size; r++)
+    for (int r = 0; r < c->size; r++)
         if (all[r] < *min) *min = all[r];
     return TALLY_OK;
 }
@@ -137,13 +136,6 @@ tally_status doctor_probe_mtu(doctor *d, const tally_datagrams *channel)
 
 /* ---- the check: what the interfaces say ---- */
 
-static tally_status look(const doctor *d, void *mine)
-{
-    (void)d;
-    doctor_list_interfaces(mine);
-    return TALLY_OK;
-}
-
 /* The largest MTU of the interfaces that can carry a tunnel; 0 if there is none. */
 static int underlying_mtu(const doctor_interfaces *list)
 {
@@ -160,18 +152,17 @@ static bool tell_fragmentation(doctor *d, const doctor_interfaces *list, int ran
 {
     const doctor_interface *i = doctor_min_mtu(list);
     int below = underlying_mtu(list);
-    char fix[96], where[128];
 
     if (!i || !i->is_wireguard || !below || i->mtu + WIREGUARD_HEADERS <= below)
         return false;
     /* 20 bytes more suit IPv6 too. */
-    snprintf(fix, sizeof fix, "sudo ip link set %s mtu %d", i->name,
-             below - WIREGUARD_HEADERS - 20);
+    const char *fix = cli_format(&d->texts, "sudo ip link set %s mtu %d", i->name,
+                                 below - WIREGUARD_HEADERS - 20);
     doctor_say(
         d, DOCTOR_WARNING, fix,
         "%s%s has an MTU of %d on a network with %d, so the tunnel's packets are "
         "fragmented",
-        i->name, doctor_where(d, rank, where), i->mtu, below);
+        i->name, doctor_where(d, rank), i->mtu, below);
     return true;
 }
 
@@ -180,7 +171,6 @@ static void judge(doctor *d, const void *records)
     const doctor_interfaces *all = records;
     const doctor_interface *min = NULL, *max = NULL;
     int min_rank = 0, max_rank = 0;
-    char fix[192];
 
     if (d->comm->nodes == 1 && !all->for_all_traffic) return;
     for (int r = 0; r < d->comm->size; r++) {
@@ -196,12 +186,12 @@ static void judge(doctor *d, const void *records)
                    d->probed_mtu ? ", and such packets pass between the hosts" : "");
         return;
     }
-    snprintf(fix, sizeof fix, "on %s: sudo ip link set %s mtu %d",
-             d->places[max_rank].host, max->name, min->mtu);
+    const char *fix = cli_format(&d->texts, "on %s: sudo ip link set %s mtu %d",
+                                 d->places[max_rank].host, max->name, min->mtu);
     doctor_say(d, DOCTOR_WARNING, fix, "the MTU is %d on %s, but %d on %s", max->mtu,
                d->places[max_rank].host, min->mtu, d->places[min_rank].host);
 }
 
 const doctor_check tally_check_mtu = {
     "mtu", "whether packets of the interfaces' MTU pass between hosts unfragmented",
-    sizeof(doctor_interfaces), look, judge};
+    sizeof(doctor_interfaces), doctor_look_at_interfaces, judge};

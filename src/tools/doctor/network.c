@@ -14,20 +14,13 @@
 typedef doctor_interface interface;
 typedef doctor_interfaces record;
 
-static tally_status look(const doctor *d, void *mine)
-{
-    if (d->comm->nodes > 1) doctor_list_interfaces(mine);
-    return TALLY_OK;
-}
-
 /* "10.77.0.0/24" */
-static const char *name_network(const interface *i, char text[24])
+static const char *name_network(doctor *d, const interface *i)
 {
     uint32_t net = i->address & i->mask;
 
-    snprintf(text, 24, "%u.%u.%u.%u/%d", net >> 24, net >> 16 & 255, net >> 8 & 255,
-             net & 255, __builtin_popcount(i->mask));
-    return text;
+    return cli_format(&d->texts, "%u.%u.%u.%u/%d", net >> 24, net >> 16 & 255,
+                      net >> 8 & 255, net & 255, __builtin_popcount(i->mask));
 }
 
 static bool same_network(const interface *a, const interface *b)
@@ -86,21 +79,23 @@ static bool launcher_has_interface(const doctor *d)
            getenv("OMPI_MCA_oob_tcp_if_include");
 }
 
-static void judge_hosts(doctor *d, const record *all)
+static void judge(doctor *d, const void *records)
 {
-    const interface *first, *dead;
-    int rank, shared = count_shared(d, all, &first);
-    char network[24] = "NETWORK", fix[192], who[96];
+    const record *all = records;
+    const interface *first;
 
-    if (first) name_network(first, network);
-    snprintf(fix, sizeof fix, "tally launch --interface %s", network);
-    dead = find_dead_end(d, all, &rank);
-    if (all->for_all_traffic && !launcher_has_interface(d)) {
-        doctor_fix_setting(d, "oob_tcp_if_include", all->include, fix);
-        doctor_say(d, DOCTOR_WARNING, fix,
+    if (d->comm->nodes == 1) return;
+    int rank, shared = count_shared(d, all, &first);
+    const interface *dead = find_dead_end(d, all, &rank);
+    const char *network = first ? name_network(d, first) : "NETWORK";
+    const char *fix = cli_format(&d->texts, "tally launch --interface %s", network);
+
+    if (all->for_all_traffic && !launcher_has_interface(d))
+        doctor_say(d, DOCTOR_WARNING,
+                   doctor_fix_setting(d, "oob_tcp_if_include", all->include),
                    "the ranks use %s, but mpirun's own connections use any interface",
                    all->include);
-    } else if (d->may_use_rdma)
+    else if (d->may_use_rdma)
         doctor_say(d, DOCTOR_OK, NULL,
                    "MPI's transport selects its RDMA ports; IP traffic uses %s",
                    all->include[0] ? all->include : "any interface");
@@ -110,8 +105,7 @@ static void judge_hosts(doctor *d, const record *all)
     else if (dead)
         doctor_say(d, DOCTOR_WARNING, fix,
                    "MPI would also use %s (%s) of %s, which reaches no other host",
-                   dead->name, name_network(dead, network),
-                   cli_places_name(d->comm, d->places, rank, who));
+                   dead->name, name_network(d, dead), doctor_who(d, rank));
     else if (shared > 1)
         doctor_say(
             d, DOCTOR_WARNING, fix,
@@ -123,11 +117,6 @@ static void judge_hosts(doctor *d, const record *all)
         doctor_say(d, DOCTOR_OK, NULL, "the hosts share %s (%s)", network, first->name);
 }
 
-static void judge(doctor *d, const void *all)
-{
-    if (d->comm->nodes > 1) judge_hosts(d, all);
-}
-
 const doctor_check tally_check_network = {
-    "network", "network interfaces that MPI uses between hosts", sizeof(record), look,
-    judge};
+    "network", "network interfaces that MPI uses between hosts", sizeof(record),
+    doctor_look_at_interfaces, judge};

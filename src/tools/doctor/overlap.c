@@ -9,6 +9,7 @@
 
 #include "tally/collective.h"
 
+#include "base/allocation.h"
 #include "base/system/clock.h"
 #include "comm/progress.h"
 #include "comm/tags.h"
@@ -31,7 +32,7 @@ typedef struct record {
 
 typedef struct trial {
     tally_sum sum;
-    tally_real *v, *w; /* owned: what is summed, and what is computed with */
+    tally_real *v, *w; /* what is summed, and what is computed with */
     size_t n;          /* values that are summed */
 } trial;
 
@@ -91,19 +92,20 @@ static tally_status measure(trial *t, record *r)
 static tally_status look(const doctor *d, void *mine)
 {
     record *r = mine;
-    trial t = {.v = calloc(VALUES, sizeof *t.v), .w = calloc(2 * BLOCK, sizeof *t.w)};
-    tally_status status =
-        t.v && t.w ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for %d values", VALUES);
+    TALLY_SCOPED_ARENA arena = {0};
+
+    if (d->comm->nodes == 1) return TALLY_OK;
+    trial t = {.v = tally_arena_allocate(&arena, VALUES, sizeof *t.v),
+               .w = tally_arena_allocate(&arena, 2 * BLOCK, sizeof *t.w)};
+    tally_status status = tally_arena_check(&arena, "%d values", VALUES);
 
     r->has_thread = d->comm->progress != NULL;
-    if (!status && d->comm->nodes > 1)
+    if (!status)
         status = tally_sum_open(&t.sum, d->comm, TALLY_CONTROL, OVERLAP_NUMBER,
                                 TALLY_SUM_AUTO, VALUES);
     status = tally_agree(d->comm, status);
-    if (!status && d->comm->nodes > 1) status = measure(&t, r);
+    if (!status) status = measure(&t, r);
     tally_sum_close(&t.sum);
-    free(t.v);
-    free(t.w);
     return status;
 }
 
@@ -111,30 +113,27 @@ static void judge(doctor *d, const void *all)
 {
     const record *r = all;
     int worst = 0;
-    char who[96], bytes[16], time[CLI_QUANTITY_MOST];
 
     if (d->comm->nodes == 1) return;
     for (int i = 1; i < d->comm->size; i++)
         if (r[i].hidden < r[worst].hidden) worst = i;
     r += worst;
-    cli_places_name(d->comm, d->places, worst, who);
-    doctor_bytes(r->bytes, bytes);
-    double hidden = fmin(fmax(r->hidden, 0), 1);
+    const double hidden = fmin(fmax(r->hidden, 0), 1);
+    const char *said = cli_format(
+        &d->texts, "%.0f %% of an allreduce of %s (%s) overlaps with computation on %s",
+        100 * hidden, doctor_bytes(d, r->bytes), CLI_SECONDS(r->seconds),
+        doctor_who(d, worst));
+
     if (hidden >= little)
-        doctor_say(d, DOCTOR_OK, NULL,
-                   "%.0f %% of an allreduce of %s (%s) overlaps with computation on "
-                   "%s, the lowest of all ranks",
-                   100 * hidden, bytes, cli_words_seconds(r->seconds, time), who);
+        doctor_say(d, DOCTOR_OK, NULL, "%s, the lowest of all ranks", said);
+    else if (r->has_thread)
+        doctor_say(d, DOCTOR_WARNING,
+                   "leave a CPU for each progress thread: fewer ranks per host, or "
+                   "one thread fewer in --threads",
+                   "%s", said);
     else
-        doctor_say(
-            d, DOCTOR_WARNING,
-            r->has_thread
-                ? "leave a CPU for each progress thread: fewer ranks per host, or "
-                  "one thread fewer in --threads"
-                : "--comm mpi:progress=thread",
-            "%.0f %% of an allreduce of %s (%s) overlaps with computation on %s%s",
-            100 * hidden, bytes, cli_words_seconds(r->seconds, time), who,
-            r->has_thread ? "" : ": there is no progress thread");
+        doctor_say(d, DOCTOR_WARNING, "--comm mpi:progress=thread",
+                   "%s: there is no progress thread", said);
 }
 
 const doctor_check tally_check_overlap = {

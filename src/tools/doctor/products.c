@@ -51,17 +51,14 @@ static bool is_number(const char *text)
 
 static void judge_variables(doctor *d, const record *all)
 {
-    char who[96], fix[192];
-
     for (int r = 0; r < d->comm->size; r++)
         for (int k = 0; k < VARIABLES; k++) {
             const char *value = all[r].values[k];
 
             if (!value[0] || is_number(value)) continue;
-            doctor_fix_variable(d, variables[k], "1", fix);
-            doctor_say(d, DOCTOR_WARNING, fix, "%s: %s=%s is not a number of threads",
-                       cli_places_name(d->comm, d->places, r, who), variables[k],
-                       value);
+            doctor_say(d, DOCTOR_WARNING, doctor_fix_variable(d, variables[k], "1"),
+                       "%s: %s=%s is not a number of threads", doctor_who(d, r),
+                       variables[k], value);
             return;
         }
 }
@@ -69,7 +66,7 @@ static void judge_variables(doctor *d, const record *all)
 /* Of one thread a rank it is the ranks that are too many: ranks.c. */
 static void judge_threads(doctor *d)
 {
-    char fix[192], value[24], who[96], processors[48];
+    char value[24];
 
     for (int r = 0; r < d->comm->size; r++) {
         tally_crowd c = doctor_crowd(d, r);
@@ -77,13 +74,12 @@ static void judge_threads(doctor *d)
 
         if (c.most_threads <= 1 || c.threads <= c.allowed || !c.allowed) continue;
         snprintf(value, sizeof value, "%zu", each > 0 ? each : 1);
-        doctor_fix_variable(d, variables[0], value, fix);
-        doctor_say(d, DOCTOR_WRONG, fix,
+        doctor_say(d, DOCTOR_WRONG, doctor_fix_variable(d, variables[0], value),
                    "matrix multiplication on %d rank%s uses %llu threads in all, more "
                    "than the %s on the machine of %s",
                    c.ranks, tally_text_plural((uint64_t)c.ranks),
-                   (unsigned long long)c.threads, doctor_processors(&c, processors),
-                   cli_places_name(d->comm, d->places, r, who));
+                   (unsigned long long)c.threads, doctor_processors(d, &c),
+                   doctor_who(d, r));
         return;
     }
 }
@@ -91,25 +87,23 @@ static void judge_threads(doctor *d)
 static void judge(doctor *d, const void *all)
 {
     const record *r = all;
-    char fix[192], who[96];
 
     for (int i = 0; i < d->comm->size; i++) {
         if (!r[i].lags) continue;
-        doctor_fix_variable(d, "OPENBLAS_CORETYPE", "SkylakeX", fix);
-        doctor_say(d, DOCTOR_WARNING, fix,
+        doctor_say(d, DOCTOR_WARNING,
+                   doctor_fix_variable(d, "OPENBLAS_CORETYPE", "SkylakeX"),
                    "%s: matrix multiplication does not use AVX-512: OpenBLAS selected "
                    "its %s kernels%s",
-                   cli_places_name(d->comm, d->places, i, who), r[i].core,
+                   doctor_who(d, i), r[i].core,
                    r[i].forced[0] ? " because of OPENBLAS_CORETYPE" : "");
         break;
     }
     for (int i = 1; i < d->comm->size; i++) {
         if (strcmp(r[i].libraries, r[0].libraries) == 0) continue;
-        doctor_fix_variable(d, "OPENBLAS_CORETYPE", r[0].core, fix);
-        doctor_say(d, DOCTOR_WARNING, fix,
+        doctor_say(d, DOCTOR_WARNING,
+                   doctor_fix_variable(d, "OPENBLAS_CORETYPE", r[0].core),
                    "%s has %s, rank 0 %s: results may not be bitwise identical",
-                   cli_places_name(d->comm, d->places, i, who), r[i].libraries,
-                   r[0].libraries);
+                   doctor_who(d, i), r[i].libraries, r[0].libraries);
         break;
     }
     judge_variables(d, r);

@@ -164,6 +164,7 @@ static tally_status on_rank(tally_comm *c, void *context)
     link_survey_close(&links);
     free(d.places);
     free(d.bindings);
+    tally_arena_free(&d.texts);
     return status;
 }
 

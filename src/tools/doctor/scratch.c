@@ -48,25 +48,22 @@ static tally_status look(const doctor *d, void *mine)
 static void judge(doctor *d, const void *all)
 {
     const record *r = all;
-    char fix[192], where[128], left[16];
+    const char *fix = doctor_fix_variable(d, "TMPDIR", "/tmp");
 
-    doctor_fix_variable(d, "TMPDIR", "/tmp", fix);
     for (int i = 0; i < d->comm->size; i++) {
-        doctor_where(d, i, where);
         if (r[i].left < 0 || !r[i].writable) {
-            doctor_say(d, DOCTOR_WRONG, fix, "TMPDIR=%s%s is %s", r[i].path, where,
-                       r[i].left < 0 ? "missing" : "not writable");
+            doctor_say(d, DOCTOR_WRONG, fix, "TMPDIR=%s%s is %s", r[i].path,
+                       doctor_where(d, i), r[i].left < 0 ? "missing" : "not writable");
             return;
         }
         if (r[i].remote || r[i].left < least) {
-            doctor_say(d, DOCTOR_WARNING, fix, "%s%s %s", r[i].path, where,
+            doctor_say(d, DOCTOR_WARNING, fix, "%s%s %s", r[i].path, doctor_where(d, i),
                        r[i].remote ? "is on a network file system: MPI starts slowly"
                                    : "is nearly full");
             return;
         }
     }
-    doctor_say(d, DOCTOR_OK, NULL, "%s has %s left", r->path,
-               doctor_bytes(r->left, left));
+    doctor_say(d, DOCTOR_OK, NULL, "%s has %s left", r->path, doctor_bytes(d, r->left));
 }
 
 const doctor_check tally_check_scratch = {"scratch", "the folder for temporary files",

@@ -4,6 +4,7 @@
  * What else runs there takes caches and the other half of a core, now and then: a
  * machine is as fast as the best turn of its best rank, and alone it is never slow. */
 
+#include "base/allocation.h"
 #include "base/digits.h"
 #include "base/system/clock.h"
 #include "kernels/gemm/gemm.h"
@@ -58,20 +59,16 @@ static double machine_rate(const doctor *d, const record *all, int r, bool produ
 static double median(const doctor *d, const record *all, bool products)
 {
     size_t n = 0;
-    double *rates = calloc((size_t)d->comm->size, sizeof *rates);
-    double middle = rate_of(all, products);
+    TALLY_SCOPED double *rates = tally_allocate((size_t)d->comm->size, sizeof *rates);
 
     for (int r = 0; r < d->comm->size && rates; r++) {
         rates[n] = machine_rate(d, all, r, products);
         n += rates[n] > 0;
     }
-    if (n > 0) {
-        bench_times times = bench_summary(rates, n);
+    if (n == 0) return rate_of(all, products);
+    const bench_times times = bench_summary(rates, n);
 
-        middle = n == 2 ? times.most : times.median;
-    }
-    free(rates);
-    return middle;
+    return n == 2 ? times.most : times.median;
 }
 
 static void tell_slow(doctor *d, const record *all, bool products, double middle)
@@ -79,12 +76,12 @@ static void tell_slow(doctor *d, const record *all, bool products, double middle
     for (int r = 0; r < d->comm->size; r++) {
         double rate = machine_rate(d, all, r, products);
         const char *host = d->places[r].host;
-        char fix[256];
 
         if (rate <= 0 || rate * slow >= middle) continue;
-        snprintf(fix, sizeof fix,
-                 "exclude host %s, or use --strategy async, which does not wait for it",
-                 host);
+        const char *fix = cli_format(
+            &d->texts,
+            "exclude host %s, or use --strategy async, which does not wait for it",
+            host);
         doctor_say(d, DOCTOR_WARNING, fix, "%s is slow: %s %s, other hosts %.3g", host,
                    TALLY_DIGITS(1e-9 * rate, 3), products ? "GFLOP/s" : "GB/s copied",
                    1e-9 * middle);

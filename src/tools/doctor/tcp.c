@@ -120,34 +120,31 @@ static bool tell_buffers(doctor *d, const record *r, const char *host,
 {
     double buffer = fmin(r->send_buffer, r->receive_buffer);
     double needed = exp2(ceil(log2(2 * fast_link * round_trip)));
-    char fix[192], size[16];
 
     if (buffer == 0 || buffer / 2 / round_trip >= fast_link) return false;
-    snprintf(fix, sizeof fix,
-             "if the link is faster, on every host: sudo sysctl -w "
-             "net.ipv4.tcp_wmem='4096 16384 %.0f' net.ipv4.tcp_rmem='4096 131072 %.0f'",
-             fmax(needed, r->send_buffer), fmax(needed, r->receive_buffer));
+    const char *fix = cli_format(
+        &d->texts,
+        "if the link is faster, on every host: sudo sysctl -w "
+        "net.ipv4.tcp_wmem='4096 16384 %.0f' net.ipv4.tcp_rmem='4096 131072 %.0f'",
+        fmax(needed, r->send_buffer), fmax(needed, r->receive_buffer));
     doctor_say(d, DOCTOR_WARNING, fix,
                "socket buffers of %s on %s limit a connection to about %.0f Mbit/s",
-               doctor_bytes(buffer, size), host, 8e-6 * buffer / 2 / round_trip);
+               doctor_bytes(d, buffer), host, 8e-6 * buffer / 2 / round_trip);
     return true;
 }
 
 static bool tell_eager_limit(doctor *d, const record *r, const char *host,
                              double round_trip)
 {
-    char fix[192], size[16];
-
     (void)round_trip;
     if (r->eager_limit == 0 || r->eager_limit >= EAGER_LIMIT) return false;
-    if (tally_library_kind() == TALLY_HYDRA)
-        doctor_fix_variable(d, "UCX_RNDV_THRESH", "1m", fix);
-    else
-        doctor_fix_setting(d, "btl_tcp_eager_limit", "1048576", fix);
+    const char *fix = tally_library_kind() == TALLY_HYDRA
+                          ? doctor_fix_variable(d, "UCX_RNDV_THRESH", "1m")
+                          : doctor_fix_setting(d, "btl_tcp_eager_limit", "1048576");
     doctor_say(d, DOCTOR_WARNING, fix,
                "a message of over %s from %s waits for MPI's rendezvous, at least one "
                "round trip",
-               doctor_bytes(r->eager_limit, size), host);
+               doctor_bytes(d, r->eager_limit), host);
     return true;
 }
 
@@ -156,7 +153,6 @@ static void judge(doctor *d, const void *records)
     static const finding findings[] = {tell_congestion, tell_idle, tell_buffers,
                                        tell_eager_limit};
     const record *all = records;
-    char time[CLI_QUANTITY_MOST];
     bool is_long = all->round_trip >= long_round_trip, found = false;
 
     if (d->comm->nodes == 1 || d->may_use_rdma) return;
@@ -168,7 +164,7 @@ static void judge(doctor *d, const void *records)
             }
     if (!found)
         doctor_say(d, DOCTOR_OK, NULL, "the settings suit a round trip of %s",
-                   cli_words_seconds(all->round_trip, time));
+                   CLI_SECONDS(all->round_trip));
 }
 
 const doctor_check tally_check_tcp = {

@@ -12,29 +12,20 @@ static tally_status look(const doctor *d, void *mine)
     return tally_rdma_probe(d->comm, mine);
 }
 
-/* Reports the first host with unused ports, and returns whether there is one. */
-static bool tell_unused_ports(doctor *d, const record *all)
-{
-    char text[512];
-
-    for (int r = 0; r < d->comm->size; r++) {
-        if (!tally_rdma_is_unused(&all[r], d->places[r].host, text, sizeof text))
-            continue;
-        doctor_say(d, DOCTOR_WARNING, tally_rdma_advice(), "%s", text);
-        return true;
-    }
-    return false;
-}
-
 static void judge(doctor *d, const void *records)
 {
     const record *all = records;
+    char text[512];
 
     if (strcmp(all->transport.name, "none") == 0) return;
     for (int r = 0; r < d->comm->size; r++)
         d->may_use_rdma |=
             !all[r].transport.is_tcp && (all[r].busy[0] || all[r].uncounted[0]);
-    if (tell_unused_ports(d, all)) return;
+    for (int r = 0; r < d->comm->size; r++)
+        if (tally_rdma_is_unused(&all[r], d->places[r].host, text, sizeof text)) {
+            doctor_say(d, DOCTOR_WARNING, tally_rdma_advice(), "%s", text);
+            return;
+        }
     if (all->busy[0])
         doctor_say(d, DOCTOR_OK, NULL, "%s; RDMA port %s carries traffic%s%s",
                    all->transport.name, all->busy, all->idle[0] ? "; idle: " : "",

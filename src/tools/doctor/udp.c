@@ -35,17 +35,16 @@ static tally_status look(const doctor *d, void *mine)
 static void judge(doctor *d, const void *all)
 {
     const tally_port_range *range = all;
-    char ports[64] = "ports that the system chooses", fix[256], variable[192];
+    const char *ports = "ports that the system chooses", *fix;
 
     if (d->comm->size == 1) return;
     if (range->first) {
-        snprintf(ports, sizeof ports, "ports %u-%u", (unsigned)range->first,
-                 (unsigned)range->last);
-        snprintf(fix, sizeof fix, "allow UDP to %s between the hosts", ports);
+        ports = cli_format(&d->texts, "ports %u-%u", (unsigned)range->first,
+                           (unsigned)range->last);
+        fix = cli_format(&d->texts, "allow UDP to %s between the hosts", ports);
     } else {
-        doctor_fix_variable(d, TALLY_UDP_PORTS, "50000-50099", variable);
-        snprintf(fix, sizeof fix, "allow UDP to a port range between the hosts: %s",
-                 variable);
+        fix = cli_format(&d->texts, "allow UDP to a port range between the hosts: %s",
+                         doctor_fix_variable(d, TALLY_UDP_PORTS, "50000-50099"));
     }
     if (d->udp.failure[0])
         doctor_say(d, DOCTOR_WRONG, fix,

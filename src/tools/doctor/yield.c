@@ -26,7 +26,6 @@ static void judge(doctor *d, const void *all)
 {
     const record *r = all;
     bool shared = false;
-    char fix[192], who[96];
 
     for (int i = 0; i < d->comm->size; i++) {
         tally_crowd c = doctor_crowd(d, i);
@@ -34,11 +33,11 @@ static void judge(doctor *d, const void *all)
         if ((size_t)c.ranks <= c.allowed) continue;
         shared = true;
         if (strcmp(r[i].value, "1") == 0) continue;
-        doctor_fix_setting(d, setting, "1", fix);
         doctor_say(d, r[i].value[0] ? DOCTOR_WRONG : DOCTOR_WARNING,
-                   r[i].value[0] ? fix : "use no more ranks than CPUs, or use Open MPI",
+                   r[i].value[0] ? doctor_fix_setting(d, setting, "1")
+                                 : "use no more ranks than CPUs, or use Open MPI",
                    "%s busy-waits in MPI on a CPU that other ranks need",
-                   cli_places_name(d->comm, d->places, i, who));
+                   doctor_who(d, i));
         return;
     }
     if (shared) doctor_say(d, DOCTOR_OK, NULL, "waiting ranks yield their CPUs");

@@ -78,6 +78,7 @@ Test(doctor, findings_have_fixes)
     json_decref(rows);
     cli_table_close(&d.findings);
     free(d.places);
+    tally_arena_free(&d.texts);
 }
 
 static int count_limit_warnings(const char *root, int hosts)
@@ -91,6 +92,7 @@ static int count_limit_warnings(const char *root, int hosts)
     expect_ok(check->look(&d, record));
     check->judge(&d, record);
     free(record);
+    tally_arena_free(&d.texts);
     return d.count[DOCTOR_WARNING];
 }
 
