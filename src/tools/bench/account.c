@@ -46,12 +46,8 @@ typedef struct reading {
 typedef struct meter {
     step_hook hook;
     double seconds; /* of all steps so far */
-    const bench_target *target;
-    json_t *curve;
-    bool is_whole, finishes;
+    bench_extent extent;
     bench_rounds rounds;
-    const char *label;
-    uint64_t warmup;
     uint64_t stop; /* the last step to measure, without a target */
     reading start, first,
         last;  /* before training; after the first and the last round */
@@ -116,9 +112,9 @@ static tally_status add_to_curve(const meter *m, const reading *now, double valu
     json_t *point =
         json_pack("{s:I s:f s:f s:f}", "step", (json_int_t)now->step, "seconds",
                   now->spent.steps, "bytes", m->arrival.bytes.training,
-                  m->target->loss > 0 ? "loss" : "accuracy", value);
+                  m->extent.target->loss > 0 ? "loss" : "accuracy", value);
 
-    return json_array_append_new(m->curve, point)
+    return json_array_append_new(m->extent.curve, point)
                ? TALLY_FAIL(MEMORY, "no memory for a learning curve")
                : TALLY_OK;
 }
@@ -127,26 +123,27 @@ static tally_status after_round(meter *m, tally_run *run)
 {
     double value = (double)NAN;
 
-    if (m->target)
-        TALLY_TRY(bench_target_look(m->target, run, m->last.step, &m->arrival, &value));
+    if (m->extent.target)
+        TALLY_TRY(bench_target_look(m->extent.target, run, m->last.step, &m->arrival,
+                                    &value));
     const reading now = read_counters(run);
 
     m->arrival.bytes = now.bytes;
     add_bytes(&m->arrival.bytes, &m->start.bytes, -1);
-    if (m->target && m->curve && isfinite(value))
+    if (m->extent.target && m->extent.curve && isfinite(value))
         TALLY_TRY(add_to_curve(m, &now, value));
-    if (!m->first.step || now.step <= m->warmup) {
+    if (!m->first.step || now.step <= m->extent.warmup) {
         m->last = m->first = now;
         m->toil = toil_before(run);
     } else if (bench_rounds_end_at(&m->rounds, run->step)) {
         m->last = now;
     }
-    if (m->label && (now.step == m->warmup || now.step == m->stop))
-        fprintf(stderr, "%s: step %.0f of %.0f\n", m->label, (double)now.step,
+    if (m->extent.label && (now.step == m->extent.warmup || now.step == m->stop))
+        fprintf(stderr, "%s: step %.0f of %.0f\n", m->extent.label, (double)now.step,
                 (double)m->stop);
-    if (m->finishes)
+    if (m->extent.finishes)
         run->enough = false;
-    else if (!m->target && run->step >= m->stop && run->step < run->steps)
+    else if (!m->extent.target && run->step >= m->stop && run->step < run->steps)
         run->enough = true;
     return TALLY_OK;
 }
@@ -157,7 +154,7 @@ static tally_status after_step(void *context, const step_event *event)
     tally_run *run = event->run;
 
     m->seconds = run->spent.steps;
-    if (!run->enough && !m->is_whole && !(m->arrival.there > 0) &&
+    if (!run->enough && !m->extent.is_whole && !(m->arrival.there > 0) &&
         (bench_rounds_end_at(&m->rounds, run->step) || run->step == run->steps))
         return after_round(m, run);
     return TALLY_OK;
@@ -343,7 +340,7 @@ static tally_status train(tally_run *run, meter *m)
 {
     m->hook = (step_hook){after_step, m};
     run_hooks_add(run, &m->hook);
-    if (m->target || m->stop) run->after_step = call_hooks;
+    if (m->extent.target || m->stop) run->after_step = call_hooks;
     const tally_status status = tally_run_train(run);
 
     run->after_step = run_hooks_call;
@@ -354,16 +351,10 @@ static tally_status train(tally_run *run, meter *m)
 tally_status bench_account_take(tally_run *run, bench_extent extent,
                                 bench_account *account)
 {
-    meter m = {.target = extent.target,
-               .curve = extent.curve,
-               .warmup = extent.warmup,
-               .label = extent.label,
-               .is_whole = extent.is_whole,
-               .finishes = extent.finishes,
-               .rounds = bench_rounds_of(run),
-               .start = read_counters(run)};
+    meter m = {
+        .extent = extent, .rounds = bench_rounds_of(run), .start = read_counters(run)};
 
-    if (!m.target && !m.is_whole && !m.finishes)
+    if (!extent.target && !extent.is_whole && !extent.finishes)
         m.stop = bench_rounds_cover(&m.rounds, extent.steps);
     TALLY_TRY(train(run, &m));
     tally_error_clear();

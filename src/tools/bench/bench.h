@@ -38,11 +38,15 @@ tally_status bench_predict(cli_failure *failure, int count, char *const *words);
 /* Those of a run that is not kept: all but --out, --trace and --strategy. */
 bool bench_takes_run(const char *name);
 
+/* The same for a bench that trains on some of its hosts: --strategy, but neither --ranks nor --snapshot-every. */
+bool bench_takes_subset_run(const char *name);
+
 /* What distinguishes a bench.  `job` is its own state, as given to bench_launch. */
 typedef struct bench_topic {
     const char *command;             /* "tally bench exchange" */
     const char *about, *examples;    /* for help; examples may be NULL */
     bool (*takes)(const char *name); /* which options of a run; NULL: none */
+    bool takes_file;                 /* a run file */
     /* Parses the flags' values; given: the options of a run among the words. */
     tally_status (*read)(void *job, const settings *given);
     tally_status (*run)(tally_comm *c, const void *job); /* on every rank */
@@ -57,8 +61,8 @@ typedef struct bench_call {
     const char *comm;   /* at first the default, on which bad words are reported */
     const char *timeout_words; /* NULL: 600 seconds */
     const char *output;        /* the folder for the runs; NULL: none */
+    const char *html, *plots;  /* as given, or NULL */
     bool help, json, csv;
-    cli_run_file *run_file; /* keeps its contents; NULL: the bench takes none */
     cli_network network;
     /* Set by bench_launch. */
     cli_grammar grammar;
@@ -81,6 +85,11 @@ tally_status bench_check_steps(const tally_config *options);
 /* head (may be NULL for want of memory; given back) with the table's rows, as one line
  * on standard output.  Returns TALLY_MEMORY or TALLY_FILE. */
 tally_status bench_print_json(json_t *head, cli_table *table);
+
+enum { BENCH_RANKS_TEXT_MAX = 128 };
+
+/* "4 ranks on 2 hosts, comm mpi".  Returns text. */
+const char *bench_describe_ranks(const tally_comm *c, char text[BENCH_RANKS_TEXT_MAX]);
 
 /* Prints the line "transport: NAME", unless no messages go through MPI. */
 void bench_print_transport(const tally_comm *c);
@@ -125,9 +134,6 @@ void bench_write_times(cli_table *table, bench_times times);
 
 /* Two cells: the 90th and the 99th percentile of sorted seconds, in microseconds. */
 void bench_write_percentiles(cli_table *table, const double *sorted, size_t n);
-
-/* Three cells: the median, the minimum and the maximum, each times `unit`. */
-void bench_write_spread(cli_table *table, double unit, bench_times times);
 
 /* ---- vectors whose sums are known: values.c ---- */
 

@@ -89,21 +89,18 @@ tally_status bench_candidate_read(bench_candidate *x, const bench_call *call,
     return TALLY_OK;
 }
 
-tally_status bench_candidate_resolve(bench_candidate *x, bench_call *call,
-                                     bool has_target)
+void bench_candidate_resolve(bench_candidate *x, bench_call *call, bool has_target)
 {
     x->refusal = resolve(x, has_target);
     tally_error_save(&x->reason);
-    if (x->refusal) return TALLY_OK;
-    bench_call_adopt(call, x->options);
-    return TALLY_OK;
+    if (!x->refusal) bench_call_adopt(call, x->options);
 }
 
 tally_status bench_candidate_open(bench_candidate *x, bench_call *call,
                                   const char *entry, bool has_target)
 {
     TALLY_TRY(bench_candidate_read(x, call, entry));
-    TALLY_TRY(bench_candidate_resolve(x, call, has_target));
+    bench_candidate_resolve(x, call, has_target);
     if (tally_settings_given(&x->given, "out") ||
         tally_settings_given(&x->given, "trace"))
         return TALLY_FAIL(

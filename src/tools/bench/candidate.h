@@ -28,8 +28,7 @@ void bench_candidate_close(bench_candidate *x);
 /* The two halves of opening, between which x->given may be changed.  entry may be NULL. */
 tally_status bench_candidate_read(bench_candidate *x, const bench_call *call,
                                   const char *entry);
-tally_status bench_candidate_resolve(bench_candidate *x, bench_call *call,
-                                     bool has_target);
+void bench_candidate_resolve(bench_candidate *x, bench_call *call, bool has_target);
 
 /* That of the first round. */
 uint64_t bench_candidate_seed(const bench_candidate *x);

@@ -15,6 +15,7 @@
 #include "optim/optimizer/rule.h"
 #include "parallel/buckets/plan.h"
 #include "parallel/exchange/exchange.h"
+#include "plan/request/settings.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -94,19 +95,12 @@ tally_status bench_arena_traffic(bench_arena *a, uint64_t repeat)
 /* What is known of the results of each; the errors of others are told. */
 static bench_check check_of(const tally_exchange *x)
 {
-    static const struct {
-        const char *name;
-        bench_check check;
-    } known[] = {
-        {"allreduce", BENCH_EXACT   },
-        {"ordered",   BENCH_EXACT   },
-        {"vote",      BENCH_MAJORITY}
-    };
+    const char *name = x->ops->about.name;
 
     if (tally_vote_is_adapted(x)) return BENCH_AGREED;
-    for (size_t i = 0; i < sizeof known / sizeof *known; i++)
-        if (strcmp(known[i].name, x->ops->about.name) == 0) return known[i].check;
-    return BENCH_AGREED;
+    if (strcmp(name, "vote") == 0) return BENCH_MAJORITY;
+    return tally_config_field_is_of(name, "allreduce ordered") ? BENCH_EXACT
+                                                               : BENCH_AGREED;
 }
 
 static bench_tie tie_of(const tally_exchange *x)

@@ -9,22 +9,12 @@
 #include <string.h>
 
 /* An algorithm that this comm lacks would be measured as the one that stands in. */
-static bool is_offered(const tally_comm *c, const char *word, size_t length)
+static bool is_offered(const tally_comm *c, tally_substring word)
 {
-    static const struct {
-        const char *name;
-        tally_sum_algorithm algorithm;
-    } optional[] = {
-        {"native", TALLY_SUM_NATIVE},
-        {"shm",    TALLY_SUM_SHM   }
-    };
-
-    for (size_t i = 0; i < sizeof optional / sizeof *optional; i++)
-        if (strlen(optional[i].name) == length &&
-            strncmp(optional[i].name, word, length) == 0)
-            return tally_sum_resolve(c, optional[i].algorithm, 1) ==
-                   optional[i].algorithm;
-    return true;
+    if (tally_substring_is(word, "native"))
+        return tally_sum_resolve(c, TALLY_SUM_NATIVE, 1) == TALLY_SUM_NATIVE;
+    return !tally_substring_is(word, "shm") ||
+           tally_sum_resolve(c, TALLY_SUM_SHM, 1) == TALLY_SUM_SHM;
 }
 
 static const tally_option *choice(const tally_about *about, const char *name)
@@ -98,7 +88,7 @@ static tally_status add_member(bench_entries *e, const tally_comm *c,
     if (!o) o = choice(about, name = "form");
     if (!o) return add_entry(e, about->name, NULL);
     for (int k = 0; (word = tally_option_word(o->range, k, &length)); k++) {
-        if (!is_offered(c, word, length)) continue;
+        if (!is_offered(c, (tally_substring){word, length})) continue;
         snprintf(spec, sizeof spec, "%s:%s=%.*s", about->name, name, (int)length, word);
         TALLY_TRY(add_entry(e, spec, NULL));
     }

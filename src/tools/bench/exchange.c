@@ -217,8 +217,6 @@ static tally_status measure_among(bench *b, size_t bytes, int ranks)
 typedef struct machine {
     bench_memory memory; /* of the rank that gets least; simulated ranks: nothing */
     size_t bytes;        /* of each array on which that was measured */
-    double first_of_host;
-    int hosts;
 } machine;
 
 /* All ranks at once, as they will exchange, and on about as many bytes. */
@@ -230,7 +228,6 @@ static tally_status measure_machine(const bench *b, machine *m)
 
     for (size_t i = 0; !b->arena.model && i < sizes->count; i++)
         bytes = tally_max(bytes, sizes->at[i]);
-    *m = (machine){.first_of_host = b->comm->node_rank == 0};
     m->bytes = tally_min(bytes, BENCH_MEMORY);
     m->memory.read = m->memory.copy = (double)NAN;
     if (!b->simulated && b->job->call.style != CLI_CSV) /* which does not show it */
@@ -239,18 +236,14 @@ static tally_status measure_machine(const bench *b, machine *m)
     for (int r = 0; r < b->comm->size; r++) {
         m->memory.read = fmin(m->memory.read, all[r].memory.read);
         m->memory.copy = fmin(m->memory.copy, all[r].memory.copy);
-        m->hosts += (int)all[r].first_of_host;
     }
     return TALLY_OK;
 }
 
 static void print_head(const bench *b, const machine *m)
 {
-    int ranks = b->comm->size;
-
-    printf("%d rank%s on %d host%s, comm %s, %s values", ranks,
-           tally_text_plural((uint64_t)ranks), m->hosts,
-           tally_text_plural((uint64_t)m->hosts), b->comm->ops->about.name,
+    printf("%s, %s values",
+           bench_describe_ranks(b->comm, (char[BENCH_RANKS_TEXT_MAX]){0}),
            TALLY_REAL_DTYPE);
     if (b->arena.model) printf(" of %zu tensors", b->model.count);
     if (b->arena.bucket) printf(" in buckets of about %zu KiB", b->arena.bucket / 1024);
@@ -268,7 +261,7 @@ static tally_status print_json(bench *b, const machine *m)
 {
     return bench_print_json(
         json_pack("{s:s s:i s:i s:s s:b s:s s:i s:o s:o s:s}", "bench", "exchange",
-                  "ranks", b->comm->size, "hosts", m->hosts, "comm",
+                  "ranks", b->comm->size, "hosts", b->comm->nodes, "comm",
                   b->comm->ops->about.name, "simulated", (int)b->simulated, "precision",
                   TALLY_REAL_DTYPE, "bucket_kib", (int)(b->arena.bucket / 1024),
                   "memory_read_gb_per_s", cli_json_number(m->memory.read / 1e9),
@@ -287,6 +280,7 @@ static tally_status choose_ranks(bench *b)
     for (size_t i = 0; i < ranks->count; i++)
         ranks->at[i] = (size_t)subset_count_ranks(b->comm, (int)ranks->at[i]);
     if (!ranks->count) *ranks = b->job->ranks;
+    if (!ranks->count) ranks->at[ranks->count++] = (size_t)b->comm->size;
     for (size_t i = 0; i < ranks->count; i++)
         if (ranks->at[i] > (size_t)b->comm->size)
             return TALLY_FAIL(OPTION, "ranks=%zu, but there are %d; launch more ranks",
@@ -295,26 +289,18 @@ static tally_status choose_ranks(bench *b)
 }
 
 /* Takes the tensors and the bucket size of a run with that model and data. */
-static tally_status read_model(bench *b, tally_run *run)
+static tally_status read_model(bench *b)
 {
     const job *j = b->job;
-    tally_status status = j->data ? tally_run_set(run, "data", j->data) : TALLY_OK;
+    __attribute__((cleanup(tally_run_close))) tally_run run = {0};
+    tally_status status = j->data ? tally_run_set(&run, "data", j->data) : TALLY_OK;
 
-    if (!status && j->model) status = tally_run_set(run, "model", j->model);
+    if (!status && j->model) status = tally_run_set(&run, "model", j->model);
     TALLY_TRY(tally_agree(b->comm, status));
-    TALLY_TRY(tally_run_open(run, b->comm));
+    TALLY_TRY(tally_run_open(&run, b->comm));
     b->arena.model = &b->model;
-    if (!j->bucket_words) b->arena.bucket = (size_t)run->options->bucket * 1024;
-    return tally_agree(b->comm, bench_layout_copy(run_model_layout(run), &b->model));
-}
-
-static tally_status open_model(bench *b)
-{
-    tally_run run = {0};
-    const tally_status status = read_model(b, &run);
-
-    tally_run_close(&run);
-    return status;
+    if (!j->bucket_words) b->arena.bucket = (size_t)run.options->bucket * 1024;
+    return tally_agree(b->comm, bench_layout_copy(run_model_layout(&run), &b->model));
 }
 
 static tally_status run(bench *b)
@@ -331,7 +317,7 @@ static tally_status run(bench *b)
     TALLY_TRY(tally_agree(b->comm, choose_ranks(b)));
     TALLY_TRY(tally_agree(
         b->comm, bench_entries_choose(&b->entries, b->comm, j->given, j->codecs)));
-    if (j->model || j->data) TALLY_TRY(open_model(b));
+    if (j->model || j->data) TALLY_TRY(read_model(b));
     TALLY_TRY(measure_machine(b, &m));
     if (b->comm->rank == 0) {
         if (style == CLI_TEXT) print_head(b, &m);
@@ -339,12 +325,9 @@ static tally_status run(bench *b)
                j->percentiles ? sizeof columns : COLUMNS * sizeof *columns);
         cli_table_open(&b->table, style, b->columns);
     }
-    for (size_t i = 0; i < j->sweep.sizes.count; i++) {
-        if (b->ranks.count == 0)
-            TALLY_TRY(measure_among(b, j->sweep.sizes.at[i], b->comm->size));
+    for (size_t i = 0; i < j->sweep.sizes.count; i++)
         for (size_t k = 0; k < b->ranks.count; k++)
             TALLY_TRY(measure_among(b, j->sweep.sizes.at[i], (int)b->ranks.at[k]));
-    }
     if (style != CLI_JSON || b->comm->rank != 0) return TALLY_OK;
     return print_json(b, &m);
 }

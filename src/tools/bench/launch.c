@@ -18,6 +18,7 @@
 
 #include <math.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
 
@@ -147,19 +148,20 @@ tally_status bench_launch(bench_call *call, const cli_flag *flags, void *job)
     const bench_topic *topic = call->topic;
     const char *fallback = call->comm;
     launch l = {.call = call, .job = job, .timeout = TIMEOUT};
-    settings given = {0};
+    SCOPED_SETTINGS given = {0};
+    cli_run_file file = {0};
 
     call->grammar =
         (cli_grammar){topic->command, flags, topic->takes ? topic->takes : takes_none,
-                      call->run_file != NULL, call->run_file};
+                      topic->takes_file, &file};
     l.asked = cli_arguments_read(&call->grammar, call->count, call->words, &given);
     if (!l.asked && !call->help) l.asked = read_values(&l, &given);
-    tally_settings_close(&given);
     if (call->help) print_help(call);
     const tally_status status =
         call->help ? TALLY_OK
                    : tally_launch(l.asked ? fallback : call->comm, on_rank, &l);
 
     tally_settings_close(&l.simulator);
+    free(file.bytes);
     return status;
 }

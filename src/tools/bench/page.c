@@ -28,15 +28,10 @@ static tally_status add_point(report_run *run, const json_t *point, const char *
     const double values[] = {html_number(point, metric), html_number(point, "seconds"),
                              bytes};
 
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
-        json_auto_t *json =
-            json_pack("{s:O s:s s:f}", "step", json_object_get(point, "step"), "name",
-                      names[i], "value", values[i]);
-        TALLY_SCOPED char *line = json_dumps(json, JSON_COMPACT);
-
-        if (!line) return TALLY_FAIL(MEMORY, "no memory for a learning curve");
-        TALLY_TRY(report_run_add_line(run, "a learning curve", line, strlen(line)));
-    }
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        TALLY_TRY(report_run_add_value(run, "a learning curve",
+                                       (uint64_t)html_number(point, "step"), names[i],
+                                       values[i]));
     return TALLY_OK;
 }
 

@@ -6,6 +6,7 @@
 
 #include "tools/bench/ranking.h"
 
+#include "base/text.h"
 #include "tools/bench/fairness/tables.h"
 #include "tools/console/json.h"
 
@@ -13,7 +14,7 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { MAX_COLUMNS = 64, MAX_CAPTION = 512 };
+enum { MAX_CAPTION = 512 };
 
 typedef enum statistic { MEDIAN, MIN, MAX, SUM, MEAN, MIDDLE } statistic;
 
@@ -191,12 +192,14 @@ static void write_table(html_page *p, const json_t *rows, const char *caption,
 
 void bench_ranking_print_csv(const bench_runner *r, const json_t *rows)
 {
-    cli_column columns[MAX_COLUMNS] = {{"strategy"}}, *next = columns + 1;
+    char keys[1024] = "strategy ";
+    size_t used = strlen(keys);
 
     for (const struct figure *f = figures; f < figures_end; f++)
-        if (applies(f, r)) *next++ = f->column;
-    memcpy(next, bench_record_columns, sizeof bench_record_columns);
-    bench_print_rows(rows, CLI_CSV, columns);
+        if (applies(f, r))
+            tally_text_append(keys, sizeof keys, &used, "%s ", f->column.key);
+    tally_text_append(keys, sizeof keys, &used, BENCH_RECORD_KEYS);
+    bench_print_csv(rows, keys);
 }
 
 /* Rows without a time to the target have no speedup and no bytes either. */

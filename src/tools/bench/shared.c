@@ -1,15 +1,22 @@
 /* shared.c — what benches have in common: the options of a run that their words make,
  * the cells and the JSON that they print, and waiting without a core. */
 
+#include "base/text.h"
 #include "comm/collective/blocking.h"
 #include "comm/subset.h"
 #include "comm/transport/mpi/transport.h"
+#include "plan/request/settings.h"
 #include "tools/bench/bench.h"
 #include "tools/bench/sweep.h"
 #include "tools/console/json.h"
 
 #include <stdio.h>
 #include <string.h>
+
+bool bench_takes_subset_run(const char *name)
+{
+    return !tally_config_field_is_of(name, "out trace ranks guard");
+}
 
 void bench_call_adopt(bench_call *call, const json_t *options)
 {
@@ -38,13 +45,6 @@ void bench_write_percentiles(cli_table *table, const double *sorted, size_t n)
     cli_table_number(table, 1e6 * bench_percentile(sorted, n, 99));
 }
 
-void bench_write_spread(cli_table *table, double unit, bench_times times)
-{
-    cli_table_number(table, unit * times.median);
-    cli_table_number(table, unit * times.least);
-    cli_table_number(table, unit * times.most);
-}
-
 tally_status bench_print_json(json_t *head, cli_table *table)
 {
     if (!head || json_object_set_new(head, "rows", cli_table_take(table))) {
@@ -52,6 +52,14 @@ tally_status bench_print_json(json_t *head, cli_table *table)
         return TALLY_FAIL(MEMORY, "no memory for the table as JSON");
     }
     return cli_json_print(head);
+}
+
+const char *bench_describe_ranks(const tally_comm *c, char text[BENCH_RANKS_TEXT_MAX])
+{
+    snprintf(text, BENCH_RANKS_TEXT_MAX, "%d rank%s on %d host%s, comm %s", c->size,
+             tally_text_plural((uint64_t)c->size), c->nodes,
+             tally_text_plural((uint64_t)c->nodes), c->ops->about.name);
+    return text;
 }
 
 void bench_print_transport(const tally_comm *c)

@@ -41,7 +41,6 @@
 typedef struct job {
     const char *compare, *target_words, *loss_words, *every_words;
     const char *baseline_words;
-    html_output html;
     cli_sizes hosts; /* with --output; none: all */
     bench_target target;
     int count;
@@ -185,9 +184,7 @@ static void write_tables(html_page *p)
     const uint64_t rounds = r->fairness->rounds;
     TALLY_SCOPED_STRBUF size = {0};
 
-    html_say(p, "%d rank%s on %d host%s, comm %s%s", c->size,
-             tally_text_plural((uint64_t)c->size), c->nodes,
-             tally_text_plural((uint64_t)c->nodes), c->ops->about.name,
+    html_say(p, "%s%s", bench_describe_ranks(c, (char[BENCH_RANKS_TEXT_MAX]){0}),
              c->ops->spend ? " (virtual clock)" : "");
     if (sim_counts_flops(c)) html_say(p, HTML_FLOPS_CLOCK_NOTE);
     if (!p->is_html) bench_print_transport(c);
@@ -235,7 +232,7 @@ static void add_plot_keys(const bench_runner *r, json_t *result)
 static void write_hints(const tally_comm *c, const job *j)
 {
     const bool is_text = j->call.style == CLI_TEXT,
-               draws = j->html.page || j->html.plots;
+               draws = j->call.html || j->call.plots;
 
     if (is_text && !j->finishes)
         puts(
@@ -279,7 +276,7 @@ static tally_status report(const bench_runner *r, const job *j)
     fflush(stdout); /* it may share a pipe with standard error */
     if (judges_quality(j)) bench_warn_of_recipes(ranked, j->fairness.same_recipe);
     write_hints(r->comm, j);
-    return r->folders ? bench_folders_report(r, j->html) : html_write(&page, j->html);
+    return r->folders ? bench_folders_report(r) : html_write(&page);
 }
 
 static tally_status run(bench_runner *r, const job *j)
@@ -288,8 +285,7 @@ static tally_status run(bench_runner *r, const job *j)
 
     TALLY_TRY(add_rows(r, j));
     if (r->folders) TALLY_TRY(bench_folders_open(r, &j->plain.given));
-    if (j->html.page || j->html.plots)
-        TALLY_TRY(tally_agree(c, c->rank == 0 ? html_check(j->html) : TALLY_OK));
+    TALLY_TRY(html_check(c, &j->call));
     if (j->fairness.same_recipe)
         TALLY_TRY(
             bench_recipe_derive(&r->recipe, c, bench_subset_hosts(c), j->call.failure));
@@ -368,7 +364,8 @@ static tally_status read_baseline(job *j)
     if (!wants_baseline(j)) return TALLY_OK;
     TALLY_TRY(bench_compare_check_baseline(j->baseline_words));
     TALLY_TRY(bench_candidate_read(&j->baseline, &j->call, j->baseline_words));
-    return bench_candidate_resolve(&j->baseline, &j->call, judges_quality(j));
+    bench_candidate_resolve(&j->baseline, &j->call, judges_quality(j));
+    return TALLY_OK;
 }
 
 static tally_status read_hosts(job *j)
@@ -437,18 +434,18 @@ static const bench_topic topic = {
         "  tally bench train --comm sim:ranks=4 --compare allreduce,topk --same-recipe --trials 8 --epochs 2\n"
         "  tally launch -n 4 bench train --target 0.95 --validate 200 --html costs.html --plots costs\n",
     .takes = bench_takes_run,
+    .takes_file = true,
     .read = read_values,
     .run = on_rank,
 };
 
 tally_status bench_train(cli_failure *failure, int count, char *const *words)
 {
-    cli_run_file file = {0};
     job j = {
         .compare = "allreduce,vote,powersgd,sparseloco,async,pdadmm",
         .fairness.round_text = "5",
         .baseline_words = "allreduce",
-        .call = {&topic, failure, count, words, "auto", .run_file = &file}
+        .call = {&topic, failure, count, words, "auto"}
     };
     const cli_flag flags[] = {
         {"compare",         &j.compare,             NULL,        "NAMES",
@@ -464,10 +461,10 @@ tally_status bench_train(cli_failure *failure, int count, char *const *words)
         {"target-loss",     &j.loss_words,          NULL,        "X",     "train to this loss instead"           },
         {"look-every",      &j.every_words,         NULL,        "N",
          "steps between evaluations (a tenth of an epoch)"                                                       },
-        {"html",            &j.html.page,           NULL,        "FILE",  "also write the result as an HTML page"},
+        {"html",            &j.call.html,           NULL,        "FILE",  "also write the result as an HTML page"},
         {"finish",          NULL,                   &j.finishes, NULL,
          "train to the end, for the final quality; --same-recipe and --trials imply it"                          },
-        HTML_PLOTS_FLAG(j.html.plots),
+        HTML_PLOTS_FLAG(j.call.plots),
         BENCH_FAIRNESS_FLAGS(j.fairness),
         CLI_PLUGIN_FLAG,
         {"hosts",           &j.call.network.hosts,  NULL,        "N",
@@ -481,6 +478,5 @@ tally_status bench_train(cli_failure *failure, int count, char *const *words)
         bench_candidate_close(&j.candidates[k]);
     bench_candidate_close(&j.baseline);
     bench_candidate_close(&j.plain);
-    free(file.bytes);
     return status;
 }

@@ -5,6 +5,7 @@
 #include "tally/collective.h"
 
 #include "base/declaration.h"
+#include "comm/collective/blocking.h"
 #include "comm/comm.h"
 #include "comm/nodes.h"
 #include "kernels/machine/topology.h"
@@ -46,36 +47,22 @@ tally_status cli_places_gather(tally_comm *c, cli_place **places)
     cli_place mine = {.host = ""};
 
     describe(c, &mine);
-    *places = calloc((size_t)c->size, sizeof **places);
-    tally_status status =
-        *places
-            ? TALLY_OK
-            : TALLY_FAIL(MEMORY, "no memory for the placement of %d ranks", c->size);
-    if (!status) status = tally_comm_explore(c);
-    TALLY_TRY(tally_agree(c, status));
-    return comm_gather_all(c, &mine, sizeof mine, *places);
+    TALLY_TRY(tally_agree(c, tally_comm_explore(c)));
+    return tally_gather_new(c, &mine, sizeof mine, places);
 }
 
-void cli_places_write(cli_table *t, cli_style style, const tally_comm *c,
-                      const cli_place *places)
+json_t *cli_places_write(cli_style style, const tally_comm *c, const cli_place *places)
 {
-    cli_table_open(t, style, columns);
+    cli_table t;
+
+    cli_table_open(&t, style, columns);
     for (int r = 0; r < c->size; r++) {
-        cli_table_number(t, r);
-        cli_table_number(t, c->topology->node[r]);
-        cli_table_text(t, places[r].host);
-        cli_table_text(t, places[r].processors);
-        cli_table_text(t, places[r].numa);
-        cli_table_text(t, places[r].machine);
+        cli_table_number(&t, r);
+        cli_table_number(&t, c->topology->node[r]);
+        cli_table_text(&t, places[r].host);
+        cli_table_text(&t, places[r].processors);
+        cli_table_text(&t, places[r].numa);
+        cli_table_text(&t, places[r].machine);
     }
-}
-
-const char *cli_places_name(const tally_comm *c, const cli_place *places, int rank,
-                            char text[96])
-{
-    bool apart = c->nodes > 1;
-
-    snprintf(text, 96, "rank %d%s%s", rank, apart ? " on " : "",
-             apart ? places[rank].host : "");
-    return text;
+    return cli_table_take(&t);
 }

@@ -15,12 +15,7 @@ typedef struct cli_place {
 /* *places <- one a rank, owned by the caller.  Explores the comm.  Collective. */
 tally_status cli_places_gather(tally_comm *c, cli_place **places);
 
-/* Opens a table of a row a rank. */
-void cli_places_write(cli_table *t, cli_style style, const tally_comm *c,
-                      const cli_place *places);
-
-/* "rank 2 on node7"; "rank 2" where all are on one host. */
-const char *cli_places_name(const tally_comm *c, const cli_place *places, int rank,
-                            char text[96]);
+/* Writes a table of a row a rank, and returns what cli_table_take does. */
+json_t *cli_places_write(cli_style style, const tally_comm *c, const cli_place *places);
 
 #endif

@@ -4,8 +4,6 @@
 #ifndef TALLY_CLI_TABLE_H
 #define TALLY_CLI_TABLE_H
 
-#include "tools/console/words.h"
-
 #include "tally/status.h"
 
 #include <jansson.h>
@@ -18,8 +16,6 @@ typedef enum cli_style {
 
 /* As the digits of a column in GB/s: people get "12.5 MB/s", or "100 Mbit/s". */
 enum { CLI_BYTE_RATE = -2, CLI_BIT_RATE = -3 };
-
-enum { CLI_SCALED_MAX = CLI_QUANTITY_MOST };
 
 typedef struct cli_column {
     const char *key;   /* for programs: "bus_gb_per_s"; NULL ends a list */

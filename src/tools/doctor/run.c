@@ -71,28 +71,23 @@ static tally_status run_check(doctor *d, const doctor_check *check)
 
 static void print_head(doctor *d)
 {
-    cli_table table = {.style = CLI_TEXT};
     int ranks = d->comm->size, hosts = d->comm->topology->count;
 
     printf("%d rank%s on %d host%s\n\n", ranks, tally_text_plural((uint64_t)ranks),
            hosts, tally_text_plural((uint64_t)hosts));
-    cli_places_write(&table, CLI_TEXT, d->comm, d->places);
-    cli_table_close(&table);
+    cli_places_write(CLI_TEXT, d->comm, d->places);
     putchar('\n');
 }
 
 static tally_status print_json(doctor *d)
 {
-    cli_table places = {.style = CLI_JSON};
-
-    cli_places_write(&places, CLI_JSON, d->comm, d->places);
     json_t *head = json_pack(
         "{s:i s:i s:s s:i s:i s:o s:o}", "ranks", d->comm->size, "hosts",
         d->comm->topology->count, "transport", tally_transport_of(d->comm).name,
         "wrong", d->count[DOCTOR_WRONG], "warnings", d->count[DOCTOR_WARNING], "places",
-        cli_table_take(&places), "findings", cli_table_take(&d->findings));
+        cli_places_write(CLI_JSON, d->comm, d->places), "findings",
+        cli_table_take(&d->findings));
 
-    cli_table_close(&places);
     if (!head) return TALLY_FAIL(MEMORY, "no memory for the findings as JSON");
     return cli_json_print(head);
 }
@@ -138,12 +133,11 @@ static tally_status examine(doctor_job *j, doctor *d)
 /* All ranks return the same error if a check found something wrong. */
 static tally_status sum_up(const doctor_job *j)
 {
-    char sentence[64];
-
     if (j->wrong == 0) return TALLY_OK;
-    snprintf(sentence, sizeof sentence, "doctor: %d thing%s %s wrong", j->wrong,
-             j->wrong > 1 ? "s" : "", j->wrong > 1 ? "are" : "is");
-    return tally_error_adopt(TALLY_FAIL(MISMATCH, "%s", sentence), sentence);
+    const tally_status status = TALLY_FAIL(MISMATCH, "doctor: %d thing%s wrong",
+                                           j->wrong, j->wrong > 1 ? "s are" : " is");
+
+    return tally_error_adopt(status, tally_error_sentence());
 }
 
 static tally_status on_rank(tally_comm *c, void *context)

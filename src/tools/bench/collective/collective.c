@@ -126,8 +126,8 @@ static void open_table(bench *b)
     const tally_comm *c = b->comm;
 
     if (b->job->call.style == CLI_TEXT) {
-        printf("%d ranks on %d host%s, comm %s, %s values%s\n", c->size, c->nodes,
-               tally_text_plural((uint64_t)c->nodes), c->ops->about.name,
+        printf("%s, %s values%s\n",
+               bench_describe_ranks(c, (char[BENCH_RANKS_TEXT_MAX]){0}),
                TALLY_REAL_DTYPE,
                c->ops->spend ? "; simulated: times are from a virtual clock" : "");
         bench_print_transport(c);

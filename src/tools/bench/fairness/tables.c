@@ -10,26 +10,6 @@
 
 enum { SCREEN = 100, NAME_WIDTH = 22, MAX_TEXT = 1024 };
 
-const cli_column bench_record_columns[BENCH_RECORD_COLUMNS + 1] = {
-    {"optimizer"},
-    {"lr"},
-    {"schedule"},
-    {"warmup"},
-    {"global_batch"},
-    {"planned_steps"},
-    {"replies"},
-    {"recipe_flags"},
-    {"tuned"},
-    {"at_edge"},
-    {"final_accuracy"},
-    {"final_accuracy_std"},
-    {"final_loss"},
-    {"final_loss_std"},
-    {"accuracy_by_seed"},
-    {"loss_by_seed"},
-    {NULL},
-};
-
 static const struct quality {
     const char *name, *unit; /* the unit is also a column of the plot's CSV */
     double scale;

@@ -6,10 +6,11 @@
 #include "tools/bench/html/html.h"
 #include "tools/report/annotations.h"
 
-enum { BENCH_RECORD_COLUMNS = 16 };
-
-/* The columns that a row's record adds to CSV, and then a NULL key. */
-extern const cli_column bench_record_columns[BENCH_RECORD_COLUMNS + 1];
+/* The columns that a row's record adds to CSV. */
+#define BENCH_RECORD_KEYS                                                              \
+    "optimizer lr schedule warmup global_batch planned_steps replies recipe_flags "    \
+    "tuned at_edge final_accuracy final_accuracy_std final_loss final_loss_std "       \
+    "accuracy_by_seed loss_by_seed"
 
 /* The tables of the recipes and, if most rows have it, of the final quality.  A page also gets
  * the failures. */

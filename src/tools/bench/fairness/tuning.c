@@ -125,12 +125,12 @@ static tally_status record(bench_row *row, const tune_plan *plan,
     for (size_t d = 0; d < plan->range_count; d++)
         json_array_append_new(ranges, json_string(plan->ranges[d].text));
     tune_settings_values(plan, best->at, &values);
-    json_auto_t *keys = json_pack("{s:s s:I s:o s:b}", "tuned", values.at, "trials",
-                                  (json_int_t)plan->trials, "ranges", ranges, "at_edge",
-                                  tune_settings_check_edges(plan, best->at, row->name));
+    row->tuning = json_pack("{s:s s:I s:o s:b}", "tuned", values.at, "trials",
+                            (json_int_t)plan->trials, "ranges", ranges, "at_edge",
+                            tune_settings_check_edges(plan, best->at, row->name));
 
-    row->tuning = json_incref(keys);
-    return !keys ? TALLY_FAIL(MEMORY, "no memory for the tuned values") : TALLY_OK;
+    return !row->tuning ? TALLY_FAIL(MEMORY, "no memory for the tuned values")
+                        : TALLY_OK;
 }
 
 static tally_status search(tuner *t, bench_row *row, const bench_fairness *f,

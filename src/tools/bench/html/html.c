@@ -2,6 +2,7 @@
 
 #include "tools/bench/html/html.h"
 
+#include "tally/collective.h"
 #include "tally/tally.h"
 
 #include "base/file.h"
@@ -20,7 +21,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { MAX_TEXT = 1024, SCREEN = 100, MIN_LABEL_WIDTH = 10 };
+enum { MAX_TEXT = 1024, MAX_CSV_COLUMNS = 64, SCREEN = 100, MIN_LABEL_WIDTH = 10 };
 
 double html_number(const json_t *object, const char *key)
 {
@@ -78,7 +79,7 @@ void bench_write_cells(cli_table *t, const json_t *row, const cli_column *column
     }
 }
 
-void bench_print_rows(const json_t *rows, cli_style style, const cli_column *columns)
+static void print_rows(const json_t *rows, cli_style style, const cli_column *columns)
 {
     cli_table table;
 
@@ -86,6 +87,17 @@ void bench_print_rows(const json_t *rows, cli_style style, const cli_column *col
     for (size_t i = 0; i < json_array_size(rows); i++)
         bench_write_cells(&table, json_array_get(rows, i), columns);
     cli_table_close(&table);
+}
+
+void bench_print_csv(const json_t *rows, const char *keys)
+{
+    cli_column columns[MAX_CSV_COLUMNS + 1] = {0};
+    char copy[2 * MAX_TEXT], *rest = copy;
+
+    snprintf(copy, sizeof copy, "%s", keys);
+    for (size_t i = 0; i < MAX_CSV_COLUMNS; i++)
+        columns[i].key = strtok_r(i ? NULL : copy, " ", &rest);
+    print_rows(rows, CLI_CSV, columns);
 }
 
 void html_section(html_page *p, const char *id, const char *title)
@@ -119,7 +131,7 @@ static void print_table(cli_column label, const json_t *rows, const cli_column *
     for (size_t i = 0; i < json_array_size(rows); i++)
         width = tally_max(width, strlen(html_text(json_array_get(rows, i), label.key)));
     columns->width = -(int)fmax(fmin((double)width, room), MIN_LABEL_WIDTH);
-    bench_print_rows(rows, CLI_TEXT, columns);
+    print_rows(rows, CLI_TEXT, columns);
 }
 
 static bool has_column(const json_t *rows, const char *key)
@@ -268,12 +280,12 @@ static tally_status write_command(html_page *p)
     return TALLY_OK;
 }
 
-static tally_status write_page(html_page *p, html_output output)
+static tally_status write_page(html_page *p)
 {
     report_sheet *s = &p->report.sheet;
 
     p->is_html = true;
-    p->report.files.path = output.plots;
+    p->report.files.path = p->call->plots;
     sheet_begin(s, p->title);
     sheet_section(s, "plots", "Plots", false);
     TALLY_TRY(p->draw(p));
@@ -284,8 +296,9 @@ static tally_status write_page(html_page *p, html_output output)
     sheet_end(s, "Written by tally " TALLY_VERSION ".");
     TALLY_TRY(tally_arena_check(&p->report.memory, "the page"));
     TALLY_TRY(tally_strbuf_status(&s->text));
-    if (output.page) TALLY_TRY(tally_file_replace(output.page, s->text.at, s->text.n));
-    return output.plots ? plot_files_write(&p->report.files) : TALLY_OK;
+    if (p->call->html)
+        TALLY_TRY(tally_file_replace(p->call->html, s->text.at, s->text.n));
+    return p->call->plots ? plot_files_write(&p->report.files) : TALLY_OK;
 }
 
 static tally_status check_page(const char *path)
@@ -308,19 +321,22 @@ static tally_status check_page(const char *path)
     return TALLY_OK;
 }
 
-tally_status html_check(html_output output)
+tally_status html_check(tally_comm *c, const bench_call *call)
 {
-    if (output.page) TALLY_TRY(check_page(output.page));
-    return output.plots ? plot_files_check(&(plot_files){output.plots}) : TALLY_OK;
+    tally_status status = TALLY_OK;
+
+    if (!call->html && !call->plots) return TALLY_OK;
+    if (c->rank == 0 && call->html) status = check_page(call->html);
+    if (c->rank == 0 && call->plots && !status)
+        status = plot_files_check(&(plot_files){call->plots});
+    return tally_agree(c, status);
 }
 
-tally_status html_write(html_page *p, html_output output)
+tally_status html_write(html_page *p)
 {
     const tally_status status =
-        output.page || output.plots ? write_page(p, output) : TALLY_OK;
+        p->call->html || p->call->plots ? write_page(p) : TALLY_OK;
 
-    plot_files_close(&p->report.files);
-    tally_strbuf_close(&p->report.sheet.text);
-    tally_arena_free(&p->report.memory);
+    report_page_close(&p->report);
     return status;
 }

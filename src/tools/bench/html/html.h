@@ -22,11 +22,6 @@ typedef struct html_page {
     report_page report;
 } html_page;
 
-/* The values of --html and --plots, or NULL. */
-typedef struct html_output {
-    const char *page, *plots;
-} html_output;
-
 #define HTML_PLOTS_FLAG(path)                                                          \
     {                                                                                  \
         .name = "plots", .text = &(path), .value = "DIR", .help = PLOT_FILES_HELP      \
@@ -46,9 +41,11 @@ typedef struct html_chart {
 double html_number(const json_t *object, const char *key);
 const char *html_text(const json_t *object, const char *key);
 
-/* Prints the values of a row, or of each row, under the columns' keys. */
+/* Prints the values of a row under the columns' keys. */
 void bench_write_cells(cli_table *t, const json_t *row, const cli_column *columns);
-void bench_print_rows(const json_t *rows, cli_style style, const cli_column *columns);
+
+/* keys: of the columns, separated by spaces. */
+void bench_print_csv(const json_t *rows, const char *keys);
 
 /* The row's "color", or else that of the strategy that it names. */
 size_t html_color(const html_page *p, const json_t *row);
@@ -77,10 +74,10 @@ void html_table(html_page *p, const json_t *rows, const char *caption,
  * A row's "used_ranks" stand under its label. */
 tally_status html_bars(html_page *p, const html_chart *c);
 
-/* Whether the output could be written.  Returns TALLY_OPTION or TALLY_FILE. */
-tally_status html_check(html_output output);
+/* Whether rank 0 could write the call's page and plots.  Returns TALLY_OPTION or TALLY_FILE.  Collective. */
+tally_status html_check(tally_comm *c, const bench_call *call);
 
-/* Writes whatever the output names, and frees p->report.  Returns TALLY_FILE or TALLY_MEMORY. */
-tally_status html_write(html_page *p, html_output output);
+/* Writes whatever p->call names, and frees p->report.  Returns TALLY_FILE or TALLY_MEMORY. */
+tally_status html_write(html_page *p);
 
 #endif

@@ -21,6 +21,7 @@
 #include "tools/bench/sweep.h"
 #include "tools/console/json.h"
 #include "tools/console/places.h"
+#include "tools/console/words.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -48,7 +49,6 @@ typedef struct net {
     double bisection;       /* bytes per second */
     tally_tcp_cost tcp;
     bench_simulation sim;
-    cli_table places_table, sizes_table, links_table, pairs_table, training_table;
 } net;
 
 static const cli_column size_columns[] = {
@@ -87,9 +87,9 @@ static const cli_column training_columns[] = {
 
 /* ---- the tables ---- */
 
-static void write_sizes(net *b, cli_style style)
+static json_t *write_sizes(const net *b, cli_style style)
 {
-    cli_table *t = &b->sizes_table;
+    cli_table *t = &(cli_table){0};
     const cli_sizes *sizes = &b->job->sweep.sizes;
 
     cli_table_open(t, style, size_columns);
@@ -106,11 +106,19 @@ static void write_sizes(net *b, cli_style style)
             cli_table_number(t, 1e6 * (l->alpha.median + bytes * l->beta.median));
         }
     }
+    return cli_table_take(t);
 }
 
-static void write_links(net *b, cli_style style)
+static void write_spread(cli_table *t, double unit, bench_times times)
 {
-    cli_table *t = &b->links_table;
+    cli_table_number(t, unit * times.median);
+    cli_table_number(t, unit * times.least);
+    cli_table_number(t, unit * times.most);
+}
+
+static json_t *write_links(const net *b, cli_style style)
+{
+    cli_table *t = &(cli_table){0};
 
     cli_table_open(t, style, link_columns);
     for (int k = 0; k < BENCH_LINKS; k++) {
@@ -120,11 +128,12 @@ static void write_links(net *b, cli_style style)
         cli_table_text(t, bench_link_name((bench_link_class)k));
         cli_table_number(t, l->pairs);
         cli_table_number(t, l->measured);
-        bench_write_spread(t, 1e6, l->alpha);
-        bench_write_spread(t, 1e9, l->beta);
+        write_spread(t, 1e6, l->alpha);
+        write_spread(t, 1e9, l->beta);
         cli_table_number(t, 1e-9 / l->beta.median);
         cli_table_number(t, l->misfit);
     }
+    return cli_table_take(t);
 }
 
 static void write_training_link(cli_table *t, const char *name, tally_link_cost link)
@@ -135,10 +144,10 @@ static void write_training_link(cli_table *t, const char *name, tally_link_cost 
     cli_table_number(t, 1e-9 / link.beta);
 }
 
-static void write_training(net *b, cli_style style)
+static json_t *write_training(const net *b, cli_style style)
 {
     const tally_network n = tally_network_of(b->comm);
-    cli_table *t = &b->training_table;
+    cli_table *t = &(cli_table){0};
 
     cli_table_open(t, style, training_columns);
     if (n.ranks > n.nodes)
@@ -146,16 +155,16 @@ static void write_training(net *b, cli_style style)
     if (n.nodes > n.sites)
         write_training_link(t, "other node", n.link[TALLY_BETWEEN_NODES]);
     if (n.sites > 1) write_training_link(t, "other site", n.link[TALLY_BETWEEN_SITES]);
+    return cli_table_take(t);
 }
 
 static void print_pairs(net *b)
 {
     const link_table *p = &b->survey.table;
-    char rate[CLI_SCALED_MAX];
 
-    bench_pairs_write(p, &b->pairs_table, CLI_TEXT);
+    bench_pairs_write(p, CLI_TEXT);
     printf("\nhalf of the ranks to the other half, at once: %s in total\n",
-           cli_scaled(8 * b->bisection, "bit/s", rate));
+           CLI_SCALED(8 * b->bisection, "bit/s"));
     for (int s = 0; s < p->sites && p->nodes > 1; s++) {
         printf("nodes of site %d:", s);
         for (int k = 0; k < p->nodes; k++)
@@ -177,15 +186,11 @@ static void print_training(net *b)
 
 static void print_text(net *b)
 {
-    int ranks = b->comm->size, hosts = b->comm->topology->count;
-
-    printf("%d rank%s on %d host%s, comm %s%s\n", ranks,
-           tally_text_plural((uint64_t)ranks), hosts,
-           tally_text_plural((uint64_t)hosts), b->comm->ops->about.name,
+    printf("%s%s\n", bench_describe_ranks(b->comm, (char[BENCH_RANKS_TEXT_MAX]){0}),
            b->simulated ? "; simulated: times are from a virtual clock" : "");
     bench_print_transport(b->comm);
     putchar('\n');
-    cli_places_write(&b->places_table, CLI_TEXT, b->comm, b->places);
+    cli_places_write(CLI_TEXT, b->comm, b->places);
     putchar('\n');
     write_sizes(b, CLI_TEXT);
     putchar('\n');
@@ -210,18 +215,18 @@ static void print_csv(net *b)
     const char *table = b->job->table;
 
     if (table && strcmp(table, "places") == 0)
-        cli_places_write(&b->places_table, CLI_CSV, b->comm, b->places);
+        cli_places_write(CLI_CSV, b->comm, b->places);
     else if (table && strcmp(table, "sizes") == 0)
         write_sizes(b, CLI_CSV);
     else if (table && strcmp(table, "pairs") == 0)
-        bench_pairs_write(&b->survey.table, &b->pairs_table, CLI_CSV);
+        bench_pairs_write(&b->survey.table, CLI_CSV);
     else if (table && strcmp(table, "training") == 0)
         write_training(b, CLI_CSV);
     else
         write_links(b, CLI_CSV);
 }
 
-static json_t *pairs_as_json(net *b)
+static tally_status print_json(net *b)
 {
     const link_table *t = &b->survey.table;
     json_t *sites = json_array(), *slow = json_array();
@@ -231,35 +236,21 @@ static json_t *pairs_as_json(net *b)
         if (t->hosts[k].is_slow)
             json_array_append_new(slow, json_string(b->names[k].text));
     }
-    bench_pairs_write(t, &b->pairs_table, CLI_JSON);
-    write_training(b, CLI_JSON);
-    return json_pack("{s:o s:o s:o s:o s:i s:s? s:o}", "pairs",
-                     cli_table_take(&b->pairs_table), "site_of_node", sites,
-                     "bisection_gb_per_s", cli_json_number(b->bisection / 1e9),
-                     "training", cli_table_take(&b->training_table), "training_sites",
-                     tally_network_of(b->comm).sites, "sim_mismatch",
-                     *b->sim.mismatch ? b->sim.mismatch : NULL, "slow_hosts", slow);
-}
+    json_t *json = json_pack(
+        "{s:s s:i s:i s:s s:b s:I s:s s:o s:o s:s s:o s:o s:o s:o s:i s:s? s:o s:o}",
+        "bench", "net", "ranks", b->comm->size, "hosts", t->nodes, "comm",
+        b->comm->ops->about.name, "simulated", (int)b->simulated, "rounds",
+        (json_int_t)b->job->rounds, "sim", b->sim.comm, "places",
+        cli_places_write(CLI_JSON, b->comm, b->places), "sizes",
+        write_sizes(b, CLI_JSON), "transport", tally_transport_of(b->comm).name,
+        "pairs", bench_pairs_write(t, CLI_JSON), "site_of_node", sites,
+        "bisection_gb_per_s", cli_json_number(b->bisection / 1e9), "training",
+        write_training(b, CLI_JSON), "training_sites", tally_network_of(b->comm).sites,
+        "sim_mismatch", *b->sim.mismatch ? b->sim.mismatch : NULL, "slow_hosts", slow,
+        "rows", write_links(b, CLI_JSON));
 
-static tally_status print_json(net *b)
-{
-    json_t *head;
-
-    cli_places_write(&b->places_table, CLI_JSON, b->comm, b->places);
-    write_sizes(b, CLI_JSON);
-    write_links(b, CLI_JSON);
-    head = json_pack("{s:s s:i s:i s:s s:b s:I s:s s:o s:o s:s}", "bench", "net",
-                     "ranks", b->comm->size, "hosts", b->comm->topology->count, "comm",
-                     b->comm->ops->about.name, "simulated", (int)b->simulated, "rounds",
-                     (json_int_t)b->job->rounds, "sim", b->sim.comm, "places",
-                     cli_table_take(&b->places_table), "sizes",
-                     cli_table_take(&b->sizes_table), "transport",
-                     tally_transport_of(b->comm).name);
-    if (json_object_update_new(head, pairs_as_json(b))) {
-        json_decref(head);
-        head = NULL;
-    }
-    return bench_print_json(head, &b->links_table);
+    return json ? cli_json_print(json)
+                : TALLY_FAIL(MEMORY, "no memory for the table as JSON");
 }
 
 /* ---- the whole ---- */
@@ -320,11 +311,6 @@ static tally_status on_rank(tally_comm *c, const void *context)
     net b = {.job = context, .comm = c, .simulated = c->ops->spend != NULL};
     tally_status status = run(&b);
 
-    cli_table_close(&b.places_table);
-    cli_table_close(&b.sizes_table);
-    cli_table_close(&b.links_table);
-    cli_table_close(&b.pairs_table);
-    cli_table_close(&b.training_table);
     link_survey_close(&b.survey);
     free(b.names);
     free(b.places);

@@ -22,8 +22,10 @@ static const cli_column columns[] = {
     {NULL,               NULL,         0,   0           },
 };
 
-void bench_pairs_write(const link_table *links, cli_table *t, cli_style style)
+json_t *bench_pairs_write(const link_table *links, cli_style style)
 {
+    cli_table *t = &(cli_table){0};
+
     cli_table_open(t, style, columns);
     for (const link_pair *x = links->pairs; x < links->pairs + links->count; x++) {
         cli_table_number(t, x->from);
@@ -38,6 +40,7 @@ void bench_pairs_write(const link_table *links, cli_table *t, cli_style style)
         cli_table_number(t, 1e-9 * x->figures.two_way);
         cli_table_number(t, x->figures.message_rate);
     }
+    return cli_table_take(t);
 }
 
 /* ---- the simulation ---- */

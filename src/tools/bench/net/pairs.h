@@ -7,7 +7,8 @@
 #include "comm/measurement.h"
 #include "tools/bench/net/fit.h"
 
-void bench_pairs_write(const link_table *links, cli_table *t, cli_style style);
+/* Returns what cli_table_take does. */
+json_t *bench_pairs_write(const link_table *links, cli_style style);
 
 typedef struct bench_simulation {
     char comm[320];     /* "sim:ranks=4,node=2,alpha=..." */

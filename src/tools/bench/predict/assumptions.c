@@ -17,13 +17,12 @@ tally_network bench_largest_network(const bench_predictor *b, size_t link)
 static void assume_compute(const bench_predictor *b, strategies_table *t)
 {
     const bench_plan *p = &b->plan;
-    char time[CLI_QUANTITY_MOST];
 
     json_object_set_new(t->result, "threads", json_integer((json_int_t)p->threads));
     strategies_assume(
         t, "compute: %s for %.0f samples (%s); %zu thread%s%s: %s GFLOP/s, %s GB/s",
-        cli_words_seconds(p->compute, time), p->batch, bench_compute_basis(p),
-        p->threads, tally_text_plural(p->threads),
+        CLI_SECONDS(p->compute), p->batch, bench_compute_basis(p), p->threads,
+        tally_text_plural(p->threads),
         t->job->request.resolved->threads ? "" : " (see --threads)",
         TALLY_DIGITS(bench_flops(p) / 1e9, 3), TALLY_DIGITS(p->core.memory / 1e9, 3));
 }
@@ -32,7 +31,6 @@ static void assume_compute(const bench_predictor *b, strategies_table *t)
 static void assume_transport(const bench_predictor *b, strategies_table *t)
 {
     tally_network net = bench_largest_network(b, 0);
-    char rate[CLI_SCALED_MAX];
     bool has_rdma = false;
 
     for (size_t k = 0; k < b->job->link_count; k++) {
@@ -61,7 +59,7 @@ static void assume_transport(const bench_predictor *b, strategies_table *t)
                       : net.tcp.known                           ? "measured"
                                                                 : "assumed",
                       limits ? "limits a host to " : "at each end",
-                      limits ? cli_scaled(8 / beta, "bit/s", rate) : "");
+                      limits ? CLI_SCALED(8 / beta, "bit/s") : "");
 }
 
 void bench_assume(const bench_predictor *b, strategies_table *t)
@@ -75,7 +73,7 @@ void bench_assume(const bench_predictor *b, strategies_table *t)
         strategies_assume(t, "links: as in the table, with %d rank%s per host", ranks,
                           tally_text_plural((uint64_t)ranks));
     else
-        strategies_assume_link_speeds(t, b->clusters->given ? "given" : "measured");
+        strategies_assume_links(t, b->clusters->given ? "given" : "measured");
     if (net->racks.nodes)
         strategies_assume(
             t, "switch: %s",

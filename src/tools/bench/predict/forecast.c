@@ -86,10 +86,9 @@ json_t *bench_conclusion(const bench_predictor *b)
     const int nodes = bench_network_of(b->best_cluster, b->best_ranks).nodes;
     const char *link = nodes > 1 ? b->best_cluster->name : NULL;
     const int count = nodes > 1 ? nodes : b->best_ranks;
-    char time[CLI_QUANTITY_MOST], basis[96];
+    char basis[96];
 
-    snprintf(basis, sizeof basis, "--compute is %s",
-             cli_words_seconds(b->plan.compute, time));
+    snprintf(basis, sizeof basis, "--compute is %s", CLI_SECONDS(b->plan.compute));
     return json_sprintf("Fastest is %s: %sspeedup %s on %d %s%s%s%s, if %s.", s->name,
                         b->best_speedup > 1 ? "" : "no gain, ",
                         TALLY_DIGITS(b->best_speedup, 3), count, auto_host_word(nodes),

@@ -100,14 +100,19 @@ static tally_status check_given(const settings *given)
     return tally_settings_check(given, 2, false);
 }
 
-static tally_status add_all(bench_methods *m, const json_t *options, bool names_method,
-                            settings *given)
+tally_status bench_methods_open(bench_methods *m, const json_t *options,
+                                const settings *request)
 {
-    TALLY_TRY(tally_settings_take(given, TALLY_FROM_COMMAND, options, NULL));
-    TALLY_TRY(tally_settings_resolve(given));
-    TALLY_TRY(check_given(given));
-    const char *name = name_of_given(given->resolved, names_method),
-               *codec = given->resolved->codec;
+    SCOPED_SETTINGS given = {0};
+    const bool names_method = tally_settings_given(request, "strategy") ||
+                              tally_settings_given(request, "exchange.back");
+
+    m->request = request;
+    TALLY_TRY(tally_settings_take(&given, TALLY_FROM_COMMAND, options, NULL));
+    TALLY_TRY(tally_settings_resolve(&given));
+    TALLY_TRY(check_given(&given));
+    const char *name = name_of_given(given.resolved, names_method),
+               *codec = given.resolved->codec;
 
     if (name) {
         TALLY_TRY(add(m, options, (struct preset){.name = name}));
@@ -123,22 +128,6 @@ static tally_status add_all(bench_methods *m, const json_t *options, bool names_
     return add(m, options,
                (struct preset){"gather", "codec",
                                json_string_value(json_object_get(options, "codec"))});
-}
-
-tally_status bench_methods_open(bench_methods *m, const json_t *options,
-                                const settings *request)
-{
-    settings given = {0};
-
-    m->request = request;
-    const tally_status status =
-        add_all(m, options,
-                tally_settings_given(request, "strategy") ||
-                    tally_settings_given(request, "exchange.back"),
-                &given);
-
-    tally_settings_close(&given);
-    return status;
 }
 
 tally_status bench_method_request(const bench_methods *m, const bench_method *row,

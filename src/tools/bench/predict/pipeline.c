@@ -143,13 +143,11 @@ static tally_status write_rows(forecast *f, int ranks)
 
 static void print_head(const forecast *f)
 {
-    char bytes[CLI_QUANTITY_MOST];
-
     printf(
         "simulated: %zu parameters in %zu stage%s of at most %s; %zu micro-batches of %.0f %s\n",
         f->graphs->partition.model.length, f->graphs->partition.count,
-        tally_text_plural(f->graphs->partition.count),
-        cli_words_bytes(f->memory, bytes), f->batches.count, f->batches.rows,
+        tally_text_plural(f->graphs->partition.count), CLI_BYTES(f->memory),
+        f->batches.count, f->batches.rows,
         f->graphs->net.packed_length ? "tokens" : "samples");
     strategies_print_assumptions(&f->b->strategies);
 }

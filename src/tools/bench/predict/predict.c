@@ -159,10 +159,9 @@ static bench_given describe_rank(const bench_predictor *b)
 
 static tally_status run(bench_predictor *b)
 {
-    const html_output html = {b->job->strategies.html, b->job->strategies.plots};
     tally_comm *c = b->comm;
 
-    TALLY_TRY(tally_agree(c, c->rank == 0 ? html_check(html) : TALLY_OK));
+    TALLY_TRY(html_check(c, &b->job->call));
     TALLY_TRY(tally_agree(c, measure_net(b)));
     TALLY_TRY(tally_agree(c, choose_ranks(b)));
     if (c->rank == 0 && b->job->net_words && strstr(b->job->net_words, "tcp_headers"))
@@ -320,17 +319,16 @@ static const bench_topic topic = {
         "  tally bench predict --pipeline 4 --ranks 4,8 --link 100mbit,50us --model.hidden 512x512x512\n"
         "  tally bench predict --ranks 1200000 --failures 8760 --restart 33 --save 0 --link 400gbit,5us\n",
     .takes = takes,
+    .takes_file = true,
     .read = read_values,
     .run = on_rank,
 };
 
 tally_status bench_predict(cli_failure *failure, int count, char *const *words)
 {
-    cli_run_file file = {0};
     bench_request j = {
         .scaling = "weak",
-        .call = {&topic, failure, count, words, "auto", .run_file = &file,
-                 .network.takes_counts = true}
+        .call = {&topic, failure, count, words, "auto", .network.takes_counts = true}
     };
     const cli_flag flags[] = {
         STRATEGIES_JOB_FLAGS(j.strategies, j.call),
@@ -375,7 +373,6 @@ tally_status bench_predict(cli_failure *failure, int count, char *const *words)
     tally_status status = bench_launch(&j.call, flags, &j);
 
     simulated_team_set(0);
-    free(file.bytes);
     json_decref(j.options);
     tally_settings_close(&j.strategies.request);
     return status;

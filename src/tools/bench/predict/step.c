@@ -205,16 +205,15 @@ tally_status bench_plan_fix_batch(bench_plan *p, const bench_cluster *c, int ran
 {
     if (p->strong || !p->is_compute_given) return TALLY_OK;
     const plan_facts facts = facts_on(p, c, ranks);
-    settings plan;
-    const tally_status status = plan_compute(p->methods.request, &facts, NULL, &plan);
-    const double batch =
-        status ? p->batch : (double)(plan.resolved->batch * plan.resolved->accumulate);
+    SCOPED_SETTINGS plan = {0};
+
+    TALLY_TRY(plan_compute(p->methods.request, &facts, NULL, &plan));
+    const double batch = (double)(plan.resolved->batch * plan.resolved->accumulate);
 
     p->load.flops *= batch / p->batch;
     p->load.sample_bytes *= batch / p->batch;
     p->batch = batch;
-    tally_settings_close(&plan);
-    return status;
+    return TALLY_OK;
 }
 
 /* A step of the run that tally train makes of the request m->request. */
@@ -384,10 +383,8 @@ int bench_steps(const bench_plan *p, const bench_cluster *c, int ranks,
 tally_status bench_steps_check(const bench_plan *p, const bench_cluster *c, int ranks)
 {
     const bench_method *given = bench_methods_given(&p->methods);
-    char reason[512];
     bench_step step;
 
     if (!given || !predict_row(p, c, ranks, given, &step)) return TALLY_OK;
-    snprintf(reason, sizeof reason, "%s", tally_error_sentence());
-    return TALLY_FAIL(OPTION, "%s", reason);
+    return TALLY_FAIL(OPTION, "%s", tally_error_sentence());
 }

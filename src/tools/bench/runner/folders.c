@@ -339,12 +339,12 @@ static bool is_repeated(const bench_runner *r, const bench_row *row)
 }
 
 /* Runs that have diverged are in the report too. */
-tally_status bench_folders_report(const bench_runner *r, html_output output)
+tally_status bench_folders_report(const bench_runner *r)
 {
     char page[TALLY_PATH_MOST], plots[TALLY_PATH_MOST], path[TALLY_PATH_MOST],
         name[BENCH_ENTRY_MOST];
-    report_job j = {.out = output.page ? output.page : page,
-                    .plots = output.plots ? output.plots : plots};
+    report_job j = {.out = r->call->html ? r->call->html : page,
+                    .plots = r->call->plots ? r->call->plots : plots};
     TALLY_SCOPED char(*words)[TALLY_PATH_MOST] =
         tally_allocate(REPORT_RUNS_MOST, sizeof *words);
 
@@ -362,6 +362,6 @@ tally_status bench_folders_report(const bench_runner *r, html_output output)
             j.count++;
         }
     TALLY_TRY(report_write(&j));
-    fprintf(stderr, "The report is in %s\n", output.page ? output.page : page);
+    fprintf(stderr, "The report is in %s\n", r->call->html ? r->call->html : page);
     return TALLY_OK;
 }

@@ -28,6 +28,6 @@ tally_status bench_folders_begin(bench_runner *r, bool *is_finished);
 tally_status bench_folders_end(bench_runner *r, tally_status status);
 
 /* Writes the page and the plots, by default to DIR/report.html and DIR/plots.  Local. */
-tally_status bench_folders_report(const bench_runner *r, html_output output);
+tally_status bench_folders_report(const bench_runner *r);
 
 #endif

@@ -11,11 +11,6 @@
 
 #include <string.h>
 
-bool scaling_takes(const char *option)
-{
-    return !tally_config_field_is_of(option, "out trace ranks guard");
-}
-
 /* ---- host counts ---- */
 
 static tally_status read_hosts(const cli_network *n, cli_sizes *hosts)
@@ -67,7 +62,7 @@ static tally_status open_candidate(scaling_request *r, const char *entry,
     TALLY_TRY(tally_settings_copy(&x->given, &all, keeps));
     if (cli_network_may_simulate(&x->given))
         TALLY_TRY(cli_network_use_cpu_clock(&r->call.network, &x->given));
-    TALLY_TRY(bench_candidate_resolve(x, &r->call, true));
+    bench_candidate_resolve(x, &r->call, true);
     TALLY_TRY(x->refusal);
     const tally_config *o = x->given.resolved;
 
@@ -100,10 +95,4 @@ tally_status scaling_request_read(void *request, const settings *given)
     bench_candidate_close(&r->baseline);
     r->baseline = (bench_candidate){0};
     return open_candidate(r, r->baseline_text, NULL, &r->baseline);
-}
-
-void scaling_request_close(scaling_request *r)
-{
-    bench_candidate_close(&r->job);
-    bench_candidate_close(&r->baseline);
 }

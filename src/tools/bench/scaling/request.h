@@ -10,7 +10,7 @@
 
 /* Shared by the ranks of a process. */
 typedef struct scaling_request {
-    const char *baseline_text, *html, *plots;
+    const char *baseline_text;
     bench_fairness fairness;
     bench_call call;
     /* Set by scaling_request_read. */
@@ -18,11 +18,8 @@ typedef struct scaling_request {
     bench_candidate job, baseline; /* on several hosts, and on one */
 } scaling_request;
 
-/* The callbacks for the fields of a bench_topic. */
-bool scaling_takes(const char *option);
+/* The `read` of its bench_topic.  The caller closes both candidates. */
 tally_status scaling_request_read(void *request, const settings *given);
-
-void scaling_request_close(scaling_request *r);
 
 /* *hosts <- the host counts to measure on c.  Returns TALLY_OPTION.  Local. */
 tally_status scaling_request_hosts(const scaling_request *r, const tally_comm *c,

@@ -2,6 +2,7 @@
 
 #include "tools/bench/scaling/result.h"
 
+#include "base/text.h"
 #include "tools/bench/fairness/tables.h"
 #include "tools/console/json.h"
 
@@ -47,7 +48,7 @@ tally_status scaling_row_fill(json_t *row, const json_t *runs, const json_t *bas
     return failed ? TALLY_FAIL(MEMORY, "no memory for the table as JSON") : TALLY_OK;
 }
 
-static const json_t *fastest_row(const json_t *rows, bool needs_quality)
+const json_t *scaling_fastest_row(const json_t *rows, bool needs_quality)
 {
     const json_t *best = json_array_get(rows, 0);
 
@@ -61,11 +62,6 @@ static const json_t *fastest_row(const json_t *rows, bool needs_quality)
     return best;
 }
 
-const json_t *scaling_best_row(const json_t *rows)
-{
-    return fastest_row(rows, true);
-}
-
 /* ---- sentences ---- */
 
 static void write_method(html_page *p)
@@ -74,12 +70,11 @@ static void write_method(html_page *p)
     const json_t *link = json_object_get(result, "link");
     const double rounds = html_number(result, "rounds"),
                  beta = html_number(link, "beta");
-    char rate[CLI_SCALED_MAX];
 
     if (json_is_object(link))
         html_say(p, "Simulated with clock=%s, on links of %s with a latency of %g ms.",
                  html_text(result, "clock"),
-                 beta > 0 ? cli_scaled(8 / beta, "bit/s", rate) : "unlimited rate",
+                 beta > 0 ? CLI_SCALED(8 / beta, "bit/s") : "unlimited rate",
                  1e3 * html_number(link, "alpha"));
     else if (json_is_true(json_object_get(result, "simulated")))
         html_say(p, "Simulated.");
@@ -99,8 +94,8 @@ static void write_method(html_page *p)
 
 static void write_conclusion(html_page *p)
 {
-    const json_t *best = scaling_best_row(p->rows),
-                 *fastest = fastest_row(p->rows, false);
+    const json_t *best = scaling_fastest_row(p->rows, true),
+                 *fastest = scaling_fastest_row(p->rows, false);
     const char *unit = html_text(p->result, "unit"),
                *idle = html_number(json_object_get(best, "auto"), "idle_ranks") > 0
                            ? " Some of them stay idle."
@@ -192,20 +187,15 @@ void scaling_write_tables(html_page *p)
     write_conclusion(p);
 }
 
-void scaling_print_csv(const json_t *result)
+void scaling_print_csv(const json_t *rows)
 {
-    static const char *const keys[] = {
-        "hosts",   "ranks",      "seconds",  "seconds_min", "seconds_max",
-        "speedup", "efficiency", "accuracy", "loss",        "same_quality",
-        "batch",   "epochs",     "steps",    "samples",     "busiest_share"};
+    char keys[1024] =
+        "hosts ranks seconds seconds_min seconds_max speedup efficiency accuracy loss "
+        "same_quality batch epochs steps samples busiest_share ";
+    size_t used = strlen(keys);
 
-    enum { KEYS = sizeof keys / sizeof *keys };
-
-    cli_column columns[KEYS + SCALING_PARTS + BENCH_RECORD_COLUMNS + 1] = {0};
-
-    for (int i = 0; i < KEYS + SCALING_PARTS; i++)
-        columns[i].key = i < KEYS ? keys[i] : scaling_parts[i - KEYS].key;
-    memcpy(columns + KEYS + SCALING_PARTS, bench_record_columns,
-           sizeof bench_record_columns);
-    bench_print_rows(json_object_get(result, "rows"), CLI_CSV, columns);
+    for (const cli_column *part = scaling_parts; part->key; part++)
+        tally_text_append(keys, sizeof keys, &used, "%s ", part->key);
+    tally_text_append(keys, sizeof keys, &used, BENCH_RECORD_KEYS);
+    bench_print_csv(rows, keys);
 }

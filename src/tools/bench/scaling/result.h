@@ -12,10 +12,10 @@ extern const cli_column scaling_parts[SCALING_PARTS + 1];
 /* Adds the figures of these runs to a row.  Returns TALLY_MEMORY. */
 tally_status scaling_row_fill(json_t *row, const json_t *runs, const json_t *baseline);
 
-/* The fastest row that keeps the quality of the first. */
-const json_t *scaling_best_row(const json_t *rows);
+/* needs_quality: among those that keep the quality of the first. */
+const json_t *scaling_fastest_row(const json_t *rows, bool needs_quality);
 
-void scaling_print_csv(const json_t *result);
+void scaling_print_csv(const json_t *rows);
 void scaling_write_tables(html_page *p);
 tally_status scaling_draw(html_page *p); /* page.c */
 

@@ -88,9 +88,9 @@ static json_t *result_of(const bench_runner *b, json_t *rows)
                      "rounds", (json_int_t)b->fairness->rounds, "quality_split",
                      html_text(first, "quality_split"), "plain_baseline",
                      json_object_get(first, "is_plain"), "best_hosts",
-                     json_object_get(scaling_best_row(rows), "hosts"), "failed",
-                     bench_runner_failures(b), "transport", tally_transport_of(c).name,
-                     "rows", rows);
+                     json_object_get(scaling_fastest_row(rows, true), "hosts"),
+                     "failed", bench_runner_failures(b), "transport",
+                     tally_transport_of(c).name, "rows", rows);
 }
 
 static tally_status report(const bench_runner *b, const scaling_request *r)
@@ -120,7 +120,7 @@ static tally_status report(const bench_runner *b, const scaling_request *r)
     if (failed || !result) return TALLY_FAIL(MEMORY, "no memory for the table as JSON");
     if (r->call.style == CLI_TEXT) bench_print_transport(b->comm);
     if (r->call.style == CLI_TEXT) scaling_write_tables(&page);
-    if (r->call.style == CLI_CSV) scaling_print_csv(result);
+    if (r->call.style == CLI_CSV) scaling_print_csv(rows);
     if (r->call.style == CLI_JSON) TALLY_TRY(cli_json_print(json_incref(result)));
     fflush(stdout);
     for (const bench_row *row = b->rows; row < b->rows + b->count; row++)
@@ -128,7 +128,7 @@ static tally_status report(const bench_runner *b, const scaling_request *r)
             row->record, "color",
             json_object_get(
                 json_object_get(json_array_get(row->runs, 0), "annotations"), "color"));
-    return html_write(&page, (html_output){r->html, r->plots});
+    return html_write(&page);
 }
 
 /* ---- the command ---- */
@@ -139,8 +139,7 @@ static tally_status run_rows(bench_runner *b, const scaling_request *r)
     cli_sizes hosts = {0};
 
     TALLY_TRY(tally_agree(c, scaling_request_hosts(r, c, &hosts)));
-    TALLY_TRY(tally_agree(c, c->rank == 0 ? html_check((html_output){r->html, r->plots})
-                                          : TALLY_OK));
+    TALLY_TRY(html_check(c, &r->call));
     TALLY_TRY(bench_runner_open(b, hosts.count));
     for (size_t i = 0; i < hosts.count; i++) {
         const int n = (int)hosts.at[i];
@@ -193,17 +192,16 @@ static const bench_topic topic = {
         "  tally launch -n 2 bench scaling --data digits\n"
         "  tally bench scaling --data digits --hosts 2,4 --link 10gbit,25us --html scaling.html\n"
         "  tally bench scaling --data digits --strategy vote --comm sim:speeds=6\n",
-    .takes = scaling_takes,
+    .takes = bench_takes_subset_run,
+    .takes_file = true,
     .read = scaling_request_read,
     .run = on_rank,
 };
 
 tally_status bench_scaling(cli_failure *failure, int count, char *const *words)
 {
-    cli_run_file file = {0};
     scaling_request r = {
-        .fairness.round_text = "1",
-        .call = {&topic, failure, count, words, "auto", .run_file = &file}
+        .fairness.round_text = "1", .call = {&topic, failure, count, words, "auto"}
     };
     const cli_flag flags[] = {
         {.name = "hosts",
@@ -220,17 +218,17 @@ tally_status bench_scaling(cli_failure *failure, int count, char *const *words)
          .value = "N",
          .help = "runs on each host count, with consecutive seeds (1)"           },
         {.name = "html",
-         .text = &r.html,
+         .text = &r.call.html,
          .value = "FILE",
          .help = "also write an HTML page with the speedup curve"                },
-        HTML_PLOTS_FLAG(r.plots),
+        HTML_PLOTS_FLAG(r.call.plots),
         BENCH_FAIRNESS_FLAGS(r.fairness),
         CLI_PLUGIN_FLAG,
         BENCH_LAST_FLAGS(r.call),
     };
     const tally_status status = bench_launch(&r.call, flags, &r);
 
-    scaling_request_close(&r);
-    free(file.bytes);
+    bench_candidate_close(&r.job);
+    bench_candidate_close(&r.baseline);
     return status;
 }

@@ -16,8 +16,7 @@ enum {
 };
 
 typedef struct strategies_job {
-    const char *parameter_text, *compute_text, *html; /* as given, or NULL */
-    const char *plots;
+    const char *parameter_text, *compute_text; /* as given, or NULL */
     bool bare;
     /* The other fields are set by strategies_job_read. */
     uint64_t parameters; /* 0: the options name the model */
@@ -36,14 +35,11 @@ typedef struct strategies_job {
          .text = &(call).network.hosts,                                                \
          .value = "COUNTS",                                                            \
          .help = "numbers of hosts, as a list or a range that doubles: 8..256"},       \
-        HTML_PLOTS_FLAG((job).plots),                                                  \
+        HTML_PLOTS_FLAG((call).plots),                                                 \
     {                                                                                  \
-        .name = "html", .text = &(job).html, .value = "FILE",                          \
+        .name = "html", .text = &(call).html, .value = "FILE",                         \
         .help = "also write an HTML page with plots of the four strategies"            \
     }
-
-#define STRATEGIES_FLAGS(job, call)                                                    \
-    STRATEGIES_JOB_FLAGS(job, call), CLI_LINK_FLAGS((call).network)
 
 /* The caller closes the options of j->request, after a failure too.  Returns TALLY_OPTION. */
 tally_status strategies_job_read(strategies_job *j, const bench_call *call,

@@ -142,13 +142,19 @@ static tally_status report(bench *b)
                       sim_counts_flops(b->comm) ? "counted in FLOPs" : "timed here",
                       compute ? "; sleep extends a step of one rank to " : "",
                       compute ? compute : "", compute ? " s" : "");
-    strategies_assume_threads(&b->table, b->threads);
-    if (b->comm->nodes > 1)
+    json_object_set_new(b->table.result, "threads",
+                        json_integer((json_int_t)b->threads));
+    strategies_assume(
+        &b->table, "threads: %zu per rank%s", b->threads,
+        b->job->strategies.request.resolved->threads ? "" : " (see --threads)");
+    if (b->comm->nodes > 1) {
         strategies_assume_links(&b->table, html_text(b->table.result, "basis"));
-    else
+        strategies_assume_transport(&b->table, &b->table.network);
+    } else {
         strategies_assume(
             &b->table,
             "links: none, since all ranks share one host; each rank stands for a host");
+    }
     return strategies_report(&b->table);
 }
 
@@ -158,8 +164,7 @@ static tally_status run(bench *b)
     tally_comm *c = b->comm;
 
     TALLY_TRY(tally_agree(c, bench_subset_check(c, &j->hosts)));
-    TALLY_TRY(tally_agree(c, c->rank == 0 ? html_check((html_output){j->html, j->plots})
-                                          : TALLY_OK));
+    TALLY_TRY(html_check(c, &b->job->call));
     TALLY_TRY(tally_agree(c, tally_comm_explore(c)));
     if (!j->hosts.count) TALLY_TRY(measure_on(b, bench_subset_hosts(c)));
     for (size_t i = 0; i < j->hosts.count; i++)
@@ -198,11 +203,6 @@ static tally_status read_values(void *context, const settings *given)
     return bench_check_steps(request->resolved);
 }
 
-static bool takes(const char *option)
-{
-    return !tally_config_field_is_of(option, "out trace ranks guard");
-}
-
 static const bench_topic topic = {
     .command = "tally bench exchange",
     .about =
@@ -211,7 +211,7 @@ static const bench_topic topic = {
     .examples =
         "  tally launch -n 4 bench exchange --parameters 1M\n"
         "  tally bench exchange --parameters 100k --hosts 2..4 --link 1gbit,50us\n",
-    .takes = takes,
+    .takes = bench_takes_subset_run,
     .read = read_values,
     .run = on_rank,
 };
@@ -224,7 +224,8 @@ tally_status bench_strategies(cli_failure *failure, int count, char *const *word
     };
     /* clang-format off */
     const cli_flag flags[] = {
-        STRATEGIES_FLAGS(j.strategies, j.call),
+        STRATEGIES_JOB_FLAGS(j.strategies, j.call),
+        CLI_LINK_FLAGS(j.call.network),
         {.name = "compute", .text = &j.strategies.compute_text, .value = "X", .unaliased = true,
          .help = "seconds of a step on one rank, as in tally bench predict; sleep fills them"},
         {.name = "bare", .set = &j.strategies.bare,

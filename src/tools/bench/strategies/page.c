@@ -98,5 +98,5 @@ tally_status strategies_page_write(const strategies_table *t)
 
     p.title = report_format(&p.report, "Tally benchmark: the %s cost of each strategy",
                             html_text(t->result, "basis"));
-    return html_write(&p, (html_output){t->job->html, t->job->plots});
+    return html_write(&p);
 }

@@ -64,10 +64,9 @@ void strategies_assume_model(strategies_table *t, size_t weights)
     const tally_config *o = t->job->request.resolved;
     static const char *const powers[] = {"", " thousand", " million", " billion"};
     const int power = (weights >= 1000) + (weights >= 999500) + (weights >= 999500000);
-    char size[CLI_SCALED_MAX];
+    const char *size = CLI_SCALED((double)(weights * sizeof(tally_real)), "B");
 
     json_object_set_new(t->result, "parameters", json_integer((json_int_t)weights));
-    cli_scaled((double)(weights * sizeof(tally_real)), "B", size);
     if (!t->job->parameters) {
         strategies_assume(t, "%s: a step of %.*s with %zu parameters (%s) on %.*s",
                           html_text(t->result, "basis"), (int)strcspn(o->model, ":"),
@@ -85,19 +84,10 @@ void strategies_assume_model(strategies_table *t, size_t weights)
 
 static const char *describe_link(tally_link_cost link, char text[LINK_MAX])
 {
-    char rate[CLI_SCALED_MAX], time[CLI_QUANTITY_MOST];
-
     snprintf(text, LINK_MAX, "%s and %s one way",
-             link.beta > 0 ? cli_scaled(8 / link.beta, "bit/s", rate) : "unlimited",
-             cli_words_seconds(link.alpha, time));
+             link.beta > 0 ? CLI_SCALED(8 / link.beta, "bit/s") : "unlimited",
+             CLI_SECONDS(link.alpha));
     return text;
-}
-
-void strategies_assume_threads(strategies_table *t, size_t threads)
-{
-    json_object_set_new(t->result, "threads", json_integer((json_int_t)threads));
-    strategies_assume(t, "threads: %zu per rank%s", threads,
-                      t->job->request.resolved->threads ? "" : " (see --threads)");
 }
 
 void strategies_assume_transport(strategies_table *t, const tally_network *net)
@@ -115,7 +105,7 @@ void strategies_assume_transport(strategies_table *t, const tally_network *net)
             net->protocol ? "" : " (assumed from the latency; see --link)");
 }
 
-void strategies_assume_link_speeds(strategies_table *t, const char *basis)
+void strategies_assume_links(strategies_table *t, const char *basis)
 {
     const tally_network *net = &t->network;
     const int ranks = tally_ranks_per_node(net);
@@ -134,12 +124,6 @@ void strategies_assume_link_speeds(strategies_table *t, const char *basis)
     if (net->sites > 1)
         strategies_assume(t, "sites: %d, joined by %s", net->sites,
                           describe_link(net->link[TALLY_BETWEEN_SITES], text));
-}
-
-void strategies_assume_links(strategies_table *t, const char *basis)
-{
-    strategies_assume_link_speeds(t, basis);
-    strategies_assume_transport(t, &t->network);
 }
 
 /* ---- rows ---- */
@@ -319,7 +303,6 @@ static void print_text(const strategies_table *t)
     const json_t *rows = json_object_get(t->result, "rows");
     const bool has_speedups = is_predicted(t);
     const int width = link_width(rows);
-    char bytes[CLI_SCALED_MAX];
 
     strategies_print_assumptions(t);
     printf(
@@ -331,7 +314,7 @@ static void print_text(const strategies_table *t)
         printf("%4.0f  %-*s%-10s %8s %11.1f %7.1f %7.2f %5.0f",
                html_number(row, "hosts"), width, html_text(row, "link"),
                html_text(row, "strategy"),
-               cli_scaled(html_number(row, "bytes_per_host"), "B", bytes),
+               CLI_SCALED(html_number(row, "bytes_per_host"), "B"),
                html_number(row, "exchange_ms"), html_number(row, "step_ms"),
                html_number(row, "efficiency"), html_number(row, "idle_hosts"));
         if (html_number(row, "speedup") > 0)
@@ -346,24 +329,13 @@ static void print_text(const strategies_table *t)
 
 static void print_csv(const json_t *rows, bool has_speedups)
 {
-    const char *link = link_width(rows) ? "link" : NULL,
-               *speedup = has_speedups ? "speedup" : NULL;
-    const cli_column columns[] = {{"hosts"},
-                                  {"ranks"},
-                                  {"training_hosts"},
-                                  {"strategy"},
-                                  {"bytes_per_host"},
-                                  {"payload_per_host"},
-                                  {"exchange_ms"},
-                                  {"step_ms"},
-                                  {"efficiency"},
-                                  {"method"},
-                                  {"flags"},
-                                  {link ? link : speedup},
-                                  {link ? speedup : NULL},
-                                  {NULL}};
+    char keys[256];
 
-    bench_print_rows(rows, CLI_CSV, columns);
+    snprintf(keys, sizeof keys,
+             "hosts ranks training_hosts strategy bytes_per_host payload_per_host "
+             "exchange_ms step_ms efficiency method flags %s %s",
+             link_width(rows) ? "link" : "", has_speedups ? "speedup" : "");
+    bench_print_csv(rows, keys);
 }
 
 tally_status strategies_report(strategies_table *t)

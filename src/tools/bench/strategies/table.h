@@ -64,11 +64,7 @@ void strategies_table_close(strategies_table *t);
 /* These add to the assumptions, which stand above the rows. */
 void strategies_assume(strategies_table *t, const char *format, ...) TALLY_PRINTF(2, 3);
 void strategies_assume_model(strategies_table *t, size_t weights);
-void strategies_assume_threads(strategies_table *t, size_t threads);
 void strategies_assume_links(strategies_table *t, const char *basis);
-
-/* The two parts of strategies_assume_links. */
-void strategies_assume_link_speeds(strategies_table *t, const char *basis);
 void strategies_assume_transport(strategies_table *t, const tally_network *net);
 
 /* Prints the assumptions, and a blank line. */
