@@ -1,5 +1,6 @@
 #include "support/expect.h"
 #include "tools/report/folder.h"
+#include "tools/report/page.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -118,4 +119,12 @@ Test(report_metrics, what_tally_does_not_write_is_refused_with_its_line)
     expect_fail(add(&r, "{\"step\":4,\"name\":\"x\",\"value\":1}"), FORMAT,
                 "m:7: step 4 comes after step 5");
     report_run_close(&r);
+}
+
+Test(report_metrics, numbers_end_with_the_text)
+{
+    double x[4];
+
+    cr_expect_eq(report_parse_numbers("1,2\n3,4\n", 4, x), 4);
+    cr_expect_eq(report_parse_numbers("1,2\n3\0004\n", 4, x), 2);
 }
