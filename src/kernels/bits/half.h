@@ -52,14 +52,16 @@ static inline uint16_t tally_fp16_from_float(float x)
     return (uint16_t)(sign | h);
 }
 
+/* plain: the exponent moves from bias 15 to bias 127, and as far again for infinity and NaN.
+ * The comparisons have 32 bits: for those of 16, GCC multiplies instead of masking. */
 static inline float tally_fp16_to_float(uint16_t half)
 {
     uint32_t h = half, magnitude = h & 0x7fff, sign = (h & 0x8000) << 16;
     uint32_t plain = (magnitude << 13) + 0x38000000;
     uint32_t small = tally_float_bits((float)(int32_t)magnitude * 0x1p-24f);
-    uint32_t u = tally_select_bits(magnitude < 0x0400, small, plain);
+    uint32_t u = tally_select_bits(plain < 0x38800000, small, plain);
 
-    u = tally_select_bits(magnitude >= 0x7c00, magnitude << 13 | 0x7f800000, u);
+    u += tally_select_bits(plain >= 0x47800000, 0x38000000, 0);
     return tally_bits_float(sign | u);
 }
 
