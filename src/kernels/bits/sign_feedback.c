@@ -50,7 +50,7 @@ INLINE tally_real sum_magnitudes(const tally_lanes v[VECTORS])
 
     UNROLLED
     for (size_t half = TALLY_LANES / 2; half > 0; half /= 2) {
-        /* With a vector here, GCC 14 emits longer code and a false warning. */
+        /* With a vector here, GCC 16 emits longer code and a false warning. */
         tally_real other[TALLY_LANES];
 
         UNROLLED
