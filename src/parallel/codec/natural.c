@@ -10,11 +10,11 @@
  * Message: 9 bits a value, the 8 of the float's exponent and above them the sign.  An
  * exponent of 255, what infinity and NaN become, is refused on arrival. */
 
+#include "base/scalar.h"
+#include "kernels/bits/half.h"
 #include "kernels/vector/magnitudes.h"
-#include "parallel/codec/codec.h"
+#include "parallel/codec/elementwise.h"
 #include "parallel/codec/pack.h"
-
-#include <string.h>
 
 enum { BITS = 9, ENDLESS = 255, GREATEST = 254 };
 
@@ -35,46 +35,38 @@ static void codes_of(const tally_real *v, const uint32_t *coin, size_t n,
                      uint16_t *code)
 {
     for (size_t i = 0; i < n; i++) {
-        float x = (float)v[i];
-        uint32_t u;
-
-        memcpy(&u, &x, sizeof u);
+        uint32_t u = tally_float_bits((float)v[i]);
         uint32_t sign = u >> 31, exponent = u >> 23 & 0xff, fraction = u & 0x7fffff;
+
         exponent += (exponent < GREATEST) & (coin[i] >> 9 < fraction);
         code[i] = (uint16_t)(sign << 8 | exponent);
     }
 }
 
-static tally_status encode_chunk(const tally_coding *c, size_t at, size_t n)
+static tally_status encode_run(const tally_coding *c, size_t at, size_t n)
 {
     const tally_real *v = c->from;
     unsigned char *to = c->to;
     uint32_t coin[TALLY_CHUNK] = {0};
-    uint16_t code[TALLY_CHUNK];
+    uint16_t code[TALLY_LONG_RUN];
 
-    if (!tally_is_all_zero(v + at, n)) tally_codec_coins(c->k, c->piece, at, n, coin);
-    codes_of(v + at, coin, n, code);
+    for (size_t i = 0; i < n; i += TALLY_CHUNK) {
+        const size_t count = tally_min(n - i, TALLY_CHUNK);
+
+        if (!tally_is_all_zero(v + at + i, count))
+            tally_codec_coins(c->k, c->piece, at + i, count, coin);
+        codes_of(v + at + i, coin, count, code + i);
+    }
     tally_pack_codes(code, n, BITS, to + tally_packed_bytes(at, BITS));
     return TALLY_OK;
-}
-
-static tally_status encode(tally_codec *k, tally_piece piece, const tally_real *v,
-                           void *bytes, size_t *size)
-{
-    const tally_coding c = {k, piece, v, bytes};
-
-    *size = bound(k, piece.count);
-    return tally_codec_each(&c, TALLY_CHUNK, encode_chunk);
 }
 
 static void values_of(const uint16_t *code, size_t n, tally_real *v)
 {
     for (size_t i = 0; i < n; i++) {
         uint32_t u = (code[i] & UINT32_C(0xff)) << 23 | (uint32_t)code[i] >> 8 << 31;
-        float x;
 
-        memcpy(&x, &u, sizeof x);
-        v[i] = (tally_real)x;
+        v[i] = (tally_real)tally_bits_float(u);
     }
 }
 
@@ -91,11 +83,11 @@ static size_t find_endless(const uint16_t *code, size_t n)
     return some ? i : n;
 }
 
-static tally_status decode_chunk(const tally_coding *c, size_t at, size_t n)
+static tally_status decode_run(const tally_coding *c, size_t at, size_t n)
 {
     const unsigned char *from = c->from;
     tally_real *v = c->to;
-    uint16_t code[TALLY_CHUNK];
+    uint16_t code[TALLY_LONG_RUN];
 
     tally_unpack_codes(from + tally_packed_bytes(at, BITS), n, BITS, code);
     size_t bad = find_endless(code, n);
@@ -103,17 +95,8 @@ static tally_status decode_chunk(const tally_coding *c, size_t at, size_t n)
         return TALLY_FAIL(FORMAT, "compressor natural: value %zu is not finite",
                           at + bad);
     values_of(code, n, v + at);
-    return TALLY_OK;
-}
-
-static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
-                           size_t size, tally_real *v)
-{
-    const tally_coding c = {k, piece, bytes, v};
-
-    (void)size;
-    TALLY_TRY(tally_codec_each(&c, TALLY_CHUNK, decode_chunk));
-    return tally_codec_check_padding(k, bytes, piece.count, BITS);
+    if (at + n < c->piece.count) return TALLY_OK;
+    return tally_codec_check_padding(c->k, from, c->piece.count, BITS);
 }
 
 const tally_codec_ops tally_codec_natural = {

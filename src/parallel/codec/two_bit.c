@@ -10,7 +10,7 @@
  * Message: 2 bits a value, 1 = t, 2 = -t.  Nothing scales with v: t must suit it.  The
  * error of a value is at most the value, so the distortion is 1. */
 
-#include "parallel/codec/codec.h"
+#include "parallel/codec/elementwise.h"
 #include "parallel/codec/pack.h"
 
 typedef struct codec_two_bit {
@@ -37,12 +37,12 @@ static double distortion(const tally_codec *k, size_t count)
     return 1;
 }
 
-static tally_status encode_chunk(const tally_coding *c, size_t at, size_t n)
+static tally_status encode_run(const tally_coding *c, size_t at, size_t n)
 {
     const tally_real t = (tally_real)((const codec_two_bit *)c->k->options)->threshold;
     const tally_real *v = c->from;
     unsigned char *to = c->to;
-    uint16_t code[TALLY_CHUNK];
+    uint16_t code[TALLY_LONG_RUN];
 
     for (size_t i = 0; i < n; i++)
         code[i] = (uint16_t)(UP * (v[at + i] >= t) + DOWN * (v[at + i] <= -t));
@@ -50,21 +50,12 @@ static tally_status encode_chunk(const tally_coding *c, size_t at, size_t n)
     return TALLY_OK;
 }
 
-static tally_status encode(tally_codec *k, tally_piece piece, const tally_real *v,
-                           void *bytes, size_t *size)
-{
-    const tally_coding c = {k, piece, v, bytes};
-
-    *size = bound(k, piece.count);
-    return tally_codec_each(&c, TALLY_CHUNK, encode_chunk);
-}
-
-static tally_status decode_chunk(const tally_coding *c, size_t at, size_t n)
+static tally_status decode_run(const tally_coding *c, size_t at, size_t n)
 {
     const tally_real t = (tally_real)((const codec_two_bit *)c->k->options)->threshold;
     const unsigned char *from = c->from;
     tally_real *v = c->to;
-    uint16_t code[TALLY_CHUNK];
+    uint16_t code[TALLY_LONG_RUN];
 
     tally_unpack_codes(from + tally_packed_bytes(at, BITS), n, BITS, code);
     size_t bad = tally_code_beyond(code, n, DOWN);
@@ -74,17 +65,8 @@ static tally_status decode_chunk(const tally_coding *c, size_t at, size_t n)
                           at + bad);
     for (size_t i = 0; i < n; i++)
         v[at + i] = code[i] == UP ? t : code[i] == DOWN ? -t : 0;
-    return TALLY_OK;
-}
-
-static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
-                           size_t size, tally_real *v)
-{
-    const tally_coding c = {k, piece, bytes, v};
-
-    (void)size;
-    TALLY_TRY(tally_codec_each(&c, TALLY_CHUNK, decode_chunk));
-    return tally_codec_check_padding(k, bytes, piece.count, BITS);
+    if (at + n < c->piece.count) return TALLY_OK;
+    return tally_codec_check_padding(c->k, from, c->piece.count, BITS);
 }
 
 const tally_codec_ops tally_codec_two_bit = {
