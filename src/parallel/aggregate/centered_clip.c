@@ -12,6 +12,7 @@
  * With fewer than n / 2 Byzantine rows, it lies between two distances of honest rows.
  * State: 1 vector, the same on every rank.  One sum of n norms a pass. */
 
+#include "kernels/vector/arrays.h"
 #include "parallel/aggregate/aggregate.h"
 
 #include <math.h>
@@ -67,14 +68,10 @@ static void move(const tally_rows *rows, const double *weight, tally_real *v)
 
     for (size_t r = 0; r < rows->n; r++)
         stay -= weight[r];
-    for (size_t i = 0; i < rows->count; i++)
-        v[i] *= (tally_real)stay;
-    for (size_t r = 0; r < rows->n; r++) {
-        const tally_real w = (tally_real)weight[r];
-
-        for (size_t i = 0; w > 0 && i < rows->count; i++)
-            v[i] += w * rows->at[r][i];
-    }
+    tally_vector_scale((tally_real)stay, v, rows->count, v);
+    for (size_t r = 0; r < rows->n; r++)
+        if ((tally_real)weight[r] > 0)
+            tally_vector_add((tally_real)weight[r], rows->at[r], rows->count, v);
 }
 
 static tally_status combine(tally_aggregate *a, const tally_rows *rows,

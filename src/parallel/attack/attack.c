@@ -209,12 +209,6 @@ const tally_source *tally_attack_source(tally_attack *a, const tally_source *hon
 
 /* ---- what liars know ---- */
 
-static tally_status add_up(tally_attack *a, tally_real *v)
-{
-    TALLY_TRY(tally_sum_run(&a->sum, v, a->length));
-    return TALLY_OK;
-}
-
 /* Two passes, the mean first: the deviation of near values survives. */
 static tally_status learn_moments(tally_attack *a, const tally_real *v)
 {
@@ -222,10 +216,10 @@ static tally_status learn_moments(tally_attack *a, const tally_real *v)
 
     for (size_t i = 0; i < a->length; i++)
         a->mean[i] = a->lies ? 0 : v[i] * per;
-    TALLY_TRY(add_up(a, a->mean));
+    TALLY_TRY(tally_sum_run(&a->sum, a->mean, a->length));
     for (size_t i = 0; i < a->length; i++)
         a->deviation[i] = a->lies ? 0 : (v[i] - a->mean[i]) * (v[i] - a->mean[i]) * per;
-    TALLY_TRY(add_up(a, a->deviation));
+    TALLY_TRY(tally_sum_run(&a->sum, a->deviation, a->length));
     for (size_t i = 0; i < a->length; i++)
         a->deviation[i] = (tally_real)sqrt((double)a->deviation[i]);
     return TALLY_OK;
@@ -237,7 +231,7 @@ static tally_status learn_victim(tally_attack *a, const tally_real *v)
 
     for (size_t i = 0; i < a->length; i++)
         a->mean[i] = me ? v[i] : 0;
-    return add_up(a, a->mean);
+    return tally_sum_run(&a->sum, a->mean, a->length);
 }
 
 /* ---- when they speak ---- */

@@ -11,8 +11,6 @@
 #include "kernels/bits/half.h"
 #include "parallel/codec/elementwise.h"
 
-#include <string.h>
-
 static size_t bound(const tally_codec *k, size_t count)
 {
     (void)k;
@@ -41,13 +39,8 @@ static tally_status decode_run(const tally_coding *c, size_t at, size_t n)
     const uint16_t *from = c->from;
     tally_real *v = c->to;
 
-    for (size_t i = at; i < at + n; i++) {
-        uint32_t u = (uint32_t)from[i] << 16;
-        float x;
-
-        memcpy(&x, &u, sizeof x);
-        v[i] = (tally_real)x;
-    }
+    for (size_t i = at; i < at + n; i++)
+        v[i] = (tally_real)tally_bf16_to_float(from[i]);
     return TALLY_OK;
 }
 

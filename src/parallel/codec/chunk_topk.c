@@ -17,6 +17,7 @@
  * message is refused. */
 
 #include "base/scalar.h"
+#include "kernels/bits/half.h"
 #include "kernels/vector/arrays.h"
 #include "kernels/vector/ranges.h"
 #include "kernels/vector/sign_bits.h"
@@ -215,11 +216,8 @@ static void select_largest(const workspace *w, const tally_real *v, size_t n, si
     int32_t *magnitude = w->magnitude;
     size_t above;
 
-    for (size_t i = 0; i < n; i++) {
-        const float x = fabsf((float)v[i]);
-
-        memcpy(&magnitude[i], &x, sizeof x);
-    }
+    for (size_t i = 0; i < n; i++)
+        magnitude[i] = (int32_t)tally_float_bits(fabsf((float)v[i]));
     const int32_t min = bound_cut(magnitude, n, c, w->candidate);
     const int32_t cut = find_cut(
         magnitude, keep_candidates(magnitude, n, c, min, w->candidate), c, &above);

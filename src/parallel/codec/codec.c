@@ -41,8 +41,7 @@ tally_status tally_codec_open(tally_codec *k, const char *spec, size_t most,
     TALLY_TRY(tally_family_open(&tally_codec_family, spec, &about, &k->options));
     k->ops = (const tally_codec_ops *)tally_isa_twin(about, compiled);
     k->biased = k->ops->biased;
-    if (k->ops->open) TALLY_TRY(k->ops->open(k));
-    return TALLY_OK;
+    return k->ops->open ? k->ops->open(k) : TALLY_OK;
 }
 
 void tally_codec_close(tally_codec *k)
@@ -100,8 +99,7 @@ tally_status tally_codec_decode(tally_codec *k, tally_piece piece, const void *b
                           k->ops->about.name, size, piece.count,
                           k->ops->variable ? "at most " : "", bound);
     if (piece.count == 0) return TALLY_OK;
-    TALLY_TRY(k->ops->decode(k, piece, bytes, size, v));
-    return TALLY_OK;
+    return k->ops->decode(k, piece, bytes, size, v);
 }
 
 tally_status tally_codec_round(tally_codec *k, tally_piece piece, tally_real *v,
@@ -110,8 +108,7 @@ tally_status tally_codec_round(tally_codec *k, tally_piece piece, tally_real *v,
     size_t size;
 
     TALLY_TRY(tally_codec_encode(k, piece, v, room, &size));
-    TALLY_TRY(tally_codec_decode(k, piece, room, size, v));
-    return TALLY_OK;
+    return tally_codec_decode(k, piece, room, size, v);
 }
 
 typedef struct runs {

@@ -15,8 +15,9 @@
 
 #include "parallel/codec/levels.h"
 
+#include "kernels/bits/half.h"
+
 #include <math.h>
-#include <string.h>
 
 enum { MEAN_BITS = 16 };
 
@@ -86,10 +87,8 @@ void tally_levels_write(tally_quantizer q, const float *v, size_t c,
     }
     for (unsigned bin = 0; bin < bins_of(q); bin++) {
         const float mean = count[bin] ? (float)(sum[bin] / (double)count[bin]) : 0;
-        uint32_t bits;
 
-        memcpy(&bits, &mean, sizeof bits);
-        tally_pack(to, bits >> (32 - MEAN_BITS), MEAN_BITS);
+        tally_pack(to, tally_float_bits(mean) >> (32 - MEAN_BITS), MEAN_BITS);
     }
 }
 
@@ -97,11 +96,9 @@ void tally_levels_read(tally_quantizer q, tally_bit_reader *from,
                        float level[TALLY_MAX_LEVELS])
 {
     for (size_t bin = 0; bin < bins_of(q); bin++) {
-        const uint32_t bits = (uint32_t)tally_read_bits(from, MEAN_BITS)
-                              << (32 - MEAN_BITS);
-        float mean;
+        const float mean =
+            tally_bf16_to_float((uint16_t)tally_read_bits(from, MEAN_BITS));
 
-        memcpy(&mean, &bits, sizeof mean);
         if (q == TALLY_DEVIATIONS) {
             level[bin] = mean;
         } else {

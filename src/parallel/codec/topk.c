@@ -17,6 +17,7 @@
  * is at most 1 - c / n of the square. */
 
 #include "base/scalar.h"
+#include "kernels/bits/half.h"
 #include "kernels/vector/lanes.h"
 #include "kernels/vector/ranges.h"
 #include "parallel/codec/codec.h"
@@ -109,11 +110,7 @@ static double distortion(const tally_codec *k, size_t count)
 
 static uint32_t magnitude(tally_real v)
 {
-    float x = (float)v;
-    uint32_t u;
-
-    memcpy(&u, &x, sizeof u);
-    return u & 0x7fffffff;
+    return tally_float_bits((float)v) & 0x7fffffff;
 }
 
 static unsigned next_digit(const selection *s)
