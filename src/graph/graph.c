@@ -153,8 +153,10 @@ static tally_node *make(const tally_operation *op, const void *options, size_t o
     if (!y) return NULL;
     if (bytes) memcpy(y + results, options, bytes);
     for (size_t k = 0; k < results; k++) {
-        y[k] = (tally_node){
-            .op = op, .options = y + results, .operands = operands, .result = k};
+        y[k] = (tally_node){.op = op,
+                            .options = bytes ? y + results : NULL,
+                            .operands = operands,
+                            .result = k};
         if (operands) memcpy(y[k].x, x, operands * sizeof *x);
     }
     return y;

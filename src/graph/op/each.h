@@ -1,4 +1,4 @@
-/* each.h — elementwise loops, with and without broadcasting.
+/* each.h — elementwise loops over two operands, with broadcasting.
  *
  * The function arguments are inlined, so each use compiles to its own vector loop. */
 
@@ -10,18 +10,6 @@
 #include "kernels/vector/lanes.h"
 
 #define TALLY_INLINE static inline __attribute__((always_inline))
-
-/* y <- f(x) for the values [first, end). */
-TALLY_INLINE void tally_each(const tally_call *c, size_t first, size_t end,
-                             double option,
-                             tally_lanes (*f)(tally_lanes x, double option))
-{
-    const tally_real *x = c->x[0]->at;
-    tally_real *y = c->y[0]->at;
-
-    for (size_t i = first; i < end; i += TALLY_LANES)
-        tally_lanes_store(f(tally_lanes_load(x + i, end - i), option), y + i, end - i);
-}
 
 /* How two operands are broadcast to a result.  A run is the longest contiguous range of
  * the result over which each operand either advances with every value or is

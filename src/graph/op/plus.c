@@ -1,22 +1,10 @@
 /* plus.c — y = x + a. */
 
-#include "graph/op/each.h"
-#include "graph/op/op.h"
-#include "graph/op/rows.h"
+#include "graph/op/unary.h"
 
-static tally_lanes plus_of(tally_lanes x, double option)
+static tally_lanes function(tally_lanes x, tally_real a)
 {
-    return x + (tally_real)option;
-}
-
-static void compute_values(const tally_call *c, size_t first, size_t end)
-{
-    tally_each(c, first, end, *(const double *)c->options, plus_of);
-}
-
-static tally_status run(const tally_call *c)
-{
-    return tally_share_values(c, compute_values);
+    return x + a;
 }
 
 const tally_operation tally_op_plus = {

@@ -1,22 +1,10 @@
 /* times.c — y = a x. */
 
-#include "graph/op/each.h"
-#include "graph/op/op.h"
-#include "graph/op/rows.h"
+#include "graph/op/unary.h"
 
-static tally_lanes times_of(tally_lanes x, double option)
+static tally_lanes function(tally_lanes x, tally_real a)
 {
-    return (tally_real)option * x;
-}
-
-static void compute_values(const tally_call *c, size_t first, size_t end)
-{
-    tally_each(c, first, end, *(const double *)c->options, times_of);
-}
-
-static tally_status run(const tally_call *c)
-{
-    return tally_share_values(c, compute_values);
+    return a * x;
 }
 
 static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
