@@ -180,9 +180,8 @@ tally_node *tally_apply(tally_graph *g, const tally_operation *op, const void *o
     if (g->status) return g->nothing;
     tally_node *y = reserve(g) ? make(op, options, operands, x) : NULL;
 
-    if (!y) {
+    if (!y)
         return tally_graph_refuse(g, TALLY_MEMORY, "no memory for node %zu", g->count);
-    }
     size_t *entry = find_entry(g, y);
 
     if (*entry) {
@@ -191,7 +190,7 @@ tally_node *tally_apply(tally_graph *g, const tally_operation *op, const void *o
     }
     if (op->shape)
         op->shape(g, y);
-    else
+    else if (operands > 0) /* otherwise it is a scalar */
         y->shape = x[0]->shape;
     add(g, y, entry);
     return g->status ? g->nothing : y;

@@ -84,4 +84,11 @@ static inline tally_moments tally_moments_of(const tally_real *x, size_t n,
     return (tally_moments){mean, (tally_real)(1 / sqrt(v + epsilon))};
 }
 
+/* The shapes of the gradients of a normalization: that of x, then those of its parameters. */
+static inline void tally_shape_norm_gradients(tally_graph *, tally_node *dx)
+{
+    for (size_t k = 0; k < dx->op->results; k++)
+        dx[k].shape = dx->x[k > 0]->shape;
+}
+
 #endif

@@ -8,18 +8,11 @@
  *
  * Operands: x, gain, m, v, dy.  Results: dx, dgain, dbias. */
 
+#include "graph/op/across.h"
 #include "graph/op/channels.h"
 
 #include <assert.h>
 #include <math.h>
-
-static void shape(tally_graph *g, tally_node *dx)
-{
-    (void)g;
-    dx[0].shape = dx->x[0]->shape;
-    dx[1].shape = dx->x[1]->shape;
-    dx[2].shape = dx->x[1]->shape;
-}
 
 /* The workspace of channels.h, followed by dgain and dbias in double. */
 static size_t room(const tally_call *c)
@@ -114,7 +107,7 @@ const tally_operation tally_op_group_norm_back = {
               .brief = "gradient of group_norm",
               .options_size = sizeof(tally_group_norm_options)},
     .results = 3,
-    .shape = shape,
+    .shape = tally_shape_norm_gradients,
     .run = run,
     .define = define,
     .room = room,

@@ -11,14 +11,6 @@
 
 #include <string.h>
 
-static void shape(tally_graph *g, tally_node *dx)
-{
-    (void)g;
-    dx[0].shape = dx->x[0]->shape;
-    dx[1].shape = dx->x[1]->shape;
-    dx[2].shape = dx->x[1]->shape;
-}
-
 /* Accumulates dgain and dbias. */
 static void accumulate(const tally_real *restrict x, size_t n, tally_moments m,
                        const tally_real *restrict dy, tally_real *restrict dgain,
@@ -99,7 +91,7 @@ const tally_operation tally_op_layer_norm_back = {
               .brief = "gradient of layer_norm",
               .options_size = sizeof(double)},
     .results = 3,
-    .shape = shape,
+    .shape = tally_shape_norm_gradients,
     .run = run,
     .define = define,
     .room = room,

@@ -5,11 +5,6 @@
 #include "graph/op/op.h"
 #include "graph/op/rows.h"
 
-static void shape(tally_graph *g, tally_node *y)
-{
-    tally_shape_pair(g, y);
-}
-
 static tally_lanes mul(tally_lanes a, tally_lanes b)
 {
     return a * b;
@@ -34,7 +29,7 @@ static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
 
 const tally_operation tally_op_mul = {
     .about = {.name = "mul", .brief = "a b"},
-    .shape = shape,
+    .shape = tally_shape_pair,
     .run = run,
     .gradient = gradient,
     .over = {TALLY_SIZE(0) | TALLY_SIZE(1)            },

@@ -11,13 +11,6 @@
 
 enum { X, GAIN, DY };
 
-static void shape(tally_graph *g, tally_node *dx)
-{
-    (void)g;
-    dx[0].shape = dx->x[X]->shape;
-    dx[1].shape = dx->x[GAIN]->shape;
-}
-
 static void backward_rows(const tally_call *c, size_t first, size_t end,
                           tally_real *restrict dgain)
 {
@@ -69,7 +62,7 @@ const tally_operation tally_op_rms_norm_back = {
               .brief = "gradient of rms_norm",
               .options_size = sizeof(double)},
     .results = 2,
-    .shape = shape,
+    .shape = tally_shape_norm_gradients,
     .run = run,
     .define = define,
     .room = room,

@@ -2,12 +2,6 @@
 
 #include "graph/op/op.h"
 
-static void shape(tally_graph *g, tally_node *y)
-{
-    (void)g;
-    y->shape = (tally_shape){0};
-}
-
 static tally_status run(const tally_call *c)
 {
     const size_t *set = c->options;
@@ -20,7 +14,6 @@ const tally_operation tally_op_row_count = {
     .about = {.name = "row_count",
               .brief = "number of samples in the batch",
               .options_size = sizeof(size_t)},
-    .shape = shape,
     .run = run,
     .is_flat = true,
 };

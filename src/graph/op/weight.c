@@ -2,12 +2,6 @@
 
 #include "graph/op/op.h"
 
-static void shape(tally_graph *g, tally_node *y)
-{
-    (void)g;
-    y->shape = (tally_shape){0};
-}
-
 static tally_status run(const tally_call *c)
 {
     *c->y[0]->at = (tally_real)c->pass->weight;
@@ -16,7 +10,6 @@ static tally_status run(const tally_call *c)
 
 const tally_operation tally_op_weight = {
     .about = {.name = "weight", .brief = "weight of one sample in the loss"},
-    .shape = shape,
     .run = run,
     .is_flat = true,
 };
