@@ -15,7 +15,9 @@
 
 #include "graph/plan.h"
 
+#include "base/allocation.h"
 #include "base/digits.h"
+#include "base/scalar.h"
 #include "base/system/memory.h"
 #include "graph/op/op.h"
 #include "kernels/gemm/blas_buffers.h"
@@ -51,35 +53,21 @@ typedef struct planner {
     plan_array **array;
     storage *storages;
     size_t storage_count;
+    tally_arena *arena; /* owns these arrays */
 } planner;
 
-static void close_planner(planner *d)
+static tally_status open_planner(planner *d)
 {
-    free(d->order);
-    free(d->seen);
-    free(d->last);
-    free(d->storage);
-    free(d->targets);
-    free(d->array);
-    free(d->storages);
-}
+    size_t n = d->g->count + 1;
 
-static tally_status open_planner(planner *d, tally_graph *g, size_t rows)
-{
-    size_t n = g->count + 1;
-
-    *d = (planner){.g = g,
-                   .rows = rows,
-                   .order = calloc(n, sizeof(tally_node *)),
-                   .seen = calloc(n, sizeof *d->seen),
-                   .last = malloc(n * sizeof *d->last),
-                   .storage = malloc(n * sizeof *d->storage),
-                   .targets = calloc(n, sizeof *d->targets),
-                   .array = calloc(n, sizeof(plan_array *)),
-                   .storages = calloc(n, sizeof *d->storages)};
-    if (!d->order || !d->seen || !d->last || !d->storage || !d->targets || !d->array ||
-        !d->storages)
-        return TALLY_FAIL(MEMORY, "no memory to plan %zu nodes", g->count);
+    d->order = tally_arena_allocate(d->arena, n, sizeof(tally_node *));
+    d->seen = tally_arena_allocate(d->arena, n, sizeof *d->seen);
+    d->last = tally_arena_allocate(d->arena, n, sizeof *d->last);
+    d->storage = tally_arena_allocate(d->arena, n, sizeof *d->storage);
+    d->targets = tally_arena_allocate(d->arena, n, sizeof *d->targets);
+    d->array = tally_arena_allocate(d->arena, n, sizeof(plan_array *));
+    d->storages = tally_arena_allocate(d->arena, n, sizeof *d->storages);
+    TALLY_TRY(tally_arena_check(d->arena, "the plan of %zu nodes", d->g->count));
     memset(d->last, 0xff, n * sizeof *d->last);
     memset(d->storage, 0xff, n * sizeof *d->storage);
     return TALLY_OK;
@@ -395,11 +383,9 @@ static tally_status add_steps(const planner *d, tally_graph_plan *plan)
         if (is_leaf(first) && !d->targets[first->number]) continue;
         list = add_step(d, plan, first, list);
         plan_step *step = &plan->steps[plan->step_count - 1];
-        size_t here = add_targets(d, plan, step, first);
 
-        if (here > aside) aside = here;
-        here = first->op->room ? first->op->room(&step->call) : 0;
-        if (here > room) room = here;
+        aside = tally_max(aside, add_targets(d, plan, step, first));
+        if (first->op->room) room = tally_max(room, first->op->room(&step->call));
         if (p < d->pause) plan->pause = plan->step_count;
     }
     add_moves(d, plan);
@@ -485,6 +471,7 @@ static tally_status make(planner *d, tally_graph_plan *plan)
 {
     size_t count[TALLY_SETS_MOST];
 
+    TALLY_TRY(open_planner(d));
     for (size_t i = 0; i < d->g->target_count; i++) {
         visit(d, tally_node_now(d->g->targets[i].node));
         if (i < d->g->first_part || !d->g->in_flight) d->pause = d->length;
@@ -505,17 +492,15 @@ static tally_status open_plan(tally_graph_plan **made, tally_graph *g, size_t ro
                               bool measures)
 {
     tally_graph_plan *plan = calloc(1, sizeof *plan);
-    planner d = {0};
+    TALLY_SCOPED_ARENA arena = {0};
+    planner d = {.g = g, .rows = rows, .measures = measures, .arena = &arena};
 
     *made = NULL;
     if (!plan) return TALLY_FAIL(MEMORY, "no memory for an execution plan");
     plan->rows = rows;
     plan->overwritten = g->overwritten;
-    tally_status status = g->status ? g->status : open_planner(&d, g, rows);
+    tally_status status = g->status ? g->status : make(&d, plan);
 
-    d.measures = measures;
-    if (!status) status = make(&d, plan);
-    close_planner(&d);
     if (status)
         tally_graph_plan_close(plan);
     else
