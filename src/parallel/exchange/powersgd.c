@@ -322,35 +322,28 @@ static tally_span meet(tally_span values, size_t at, size_t count)
     return end > first ? (tally_span){first - at, end - first} : (tally_span){0, 0};
 }
 
-static void bill_first(void *context, int to, tally_span values, uint64_t bytes)
+static void bill_factors(const tally_billed *of, int to, tally_span values, bool of_q)
 {
-    const tally_billed *of = context;
     const tally_exchange *x = of->owner;
     const factors *f = x->inner;
 
-    (void)bytes;
-    for (size_t t = 0; t < x->layout->count; t++) {
-        const part *m = &f->parts[t];
-        tally_span s = meet(values, m->p, p_values(m));
+    for (const part *m = f->parts; m < f->parts + x->layout->count; m++) {
+        tally_span s =
+            of_q ? meet(values, m->q, q_values(m)) : meet(values, m->p, p_values(m));
 
+        if (of_q) s.first += p_values(m);
         if (s.count) bill_part(of, to, m, s);
     }
 }
 
-static void bill_second(void *context, int to, tally_span values, uint64_t bytes)
+static void bill_first(void *context, int to, tally_span values, uint64_t)
 {
-    const tally_billed *of = context;
-    const tally_exchange *x = of->owner;
-    const factors *f = x->inner;
+    bill_factors(context, to, values, false);
+}
 
-    (void)bytes;
-    for (size_t t = 0; t < x->layout->count; t++) {
-        const part *m = &f->parts[t];
-        tally_span s = meet(values, m->q, q_values(m));
-
-        s.first += m->rows * m->rank;
-        if (s.count) bill_part(of, to, m, s);
-    }
+static void bill_second(void *context, int to, tally_span values, uint64_t)
+{
+    bill_factors(context, to, values, true);
 }
 
 static void wire(const tally_exchange *x, size_t k, uint64_t step, tally_bill *bill)
