@@ -67,20 +67,13 @@ static const choice table[] = {
     {ANY,      MANY, MANY, HUGE_VAL, HUGE_VAL, false, TALLY_SGEMM },
 };
 
-/* One row by a b^T: what multiplies matrices would first copy all of b. */
-static void by_row(const tally_gemm *g)
-{
-    int columns = (int)g->p.columns, inner = (int)g->p.inner, row_b = (int)g->row_b;
-    tally_real beta = g->add ? 1 : 0;
-
 #ifdef TALLY_DOUBLE
-    cblas_dgemv(CblasRowMajor, CblasNoTrans, columns, inner, 1, g->b, row_b, g->a, 1,
-                beta, g->c, 1);
+#    define GEMV cblas_dgemv
+#    define GEMM cblas_dgemm
 #else
-    cblas_sgemv(CblasRowMajor, CblasNoTrans, columns, inner, 1, g->b, row_b, g->a, 1,
-                beta, g->c, 1);
+#    define GEMV cblas_sgemv
+#    define GEMM cblas_sgemm
 #endif
-}
 
 static void by_blas(const tally_gemm *g)
 {
@@ -93,17 +86,13 @@ static void by_blas(const tally_gemm *g)
     if (rows == 0 || columns == 0) return;
     SCOPED_BLAS_CALL;
 
-    if (rows == 1 && g->turn == TALLY_NT) {
-        by_row(g);
-        return;
-    }
-#ifdef TALLY_DOUBLE
-    cblas_dgemm(CblasRowMajor, turn_a, turn_b, rows, columns, inner, 1, g->a, row_a,
-                g->b, row_b, beta, g->c, row_c);
-#else
-    cblas_sgemm(CblasRowMajor, turn_a, turn_b, rows, columns, inner, 1, g->a, row_a,
-                g->b, row_b, beta, g->c, row_c);
-#endif
+    /* One row by a b^T: what multiplies matrices would first copy all of b. */
+    if (rows == 1 && g->turn == TALLY_NT)
+        GEMV(CblasRowMajor, CblasNoTrans, columns, inner, 1, g->b, row_b, g->a, 1, beta,
+             g->c, 1);
+    else
+        GEMM(CblasRowMajor, turn_a, turn_b, rows, columns, inner, 1, g->a, row_a, g->b,
+             row_b, beta, g->c, row_c);
 }
 
 static double count_terms(tally_product p)
