@@ -227,8 +227,11 @@ static void multiply_panel(const tally_gemm *g, size_t first, size_t k, workspac
 
 static void stream_b(const tally_gemm *g, workspace *r)
 {
-    const tally_gemm plain = tally_gemm_start_from_bias(*g);
+    tally_gemm plain = *g;
 
+    plain.add = g->add || g->bias;
+    for (size_t i = 0; g->bias && i < g->p.rows; i++)
+        memcpy(g->c + i * g->row_c, g->bias, g->p.columns * sizeof *g->c);
     for (size_t k = 0; k < g->p.inner; k += DEEP)
         for (size_t first = 0; first < g->p.rows; first += WIDE)
             multiply_panel(&plain, first, k, r);

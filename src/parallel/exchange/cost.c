@@ -1,12 +1,9 @@
-/* cost.c — the cost of an exchange, and the size of its messages. */
+/* cost.c — finds the cost function of an exchange; the public table has no field for it. */
 
 #include "parallel/exchange/cost.h"
 
-#include "tally/codec.h"
-
 #include "parallel/exchange/exchange.h"
 
-/* The public table has no field for it. */
 static exchange_cost_function *function_of(const tally_about *about)
 {
     if (about == &tally_exchange_allreduce.about) return exchange_cost_allreduce;
@@ -33,15 +30,5 @@ tally_status exchange_cost_of(const char *spec, const exchange_job *job,
             : TALLY_FAIL(UNSUPPORTED, "exchange %s has no cost model", about->name);
 
     tally_options_close(about, options);
-    return status;
-}
-
-tally_status exchange_message_bytes(const char *codec, size_t values, double *bytes)
-{
-    tally_codec k = {0};
-    const tally_status status = tally_codec_open(&k, codec, 1, 0, 0);
-
-    *bytes = status ? 0 : (double)tally_codec_bound(&k, values);
-    tally_codec_close(&k);
     return status;
 }
