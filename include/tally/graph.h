@@ -109,7 +109,8 @@ struct tally_operation {
     tally_about about;
     size_t results; /* number of results; 0 means 1 */
     /* Shape inference: y[k].shape <- the shape of result k, given y->x and y->options.
-     * NULL: the shape of x[0]. Report invalid operands with tally_graph_refuse. */
+     * NULL: the shape of x[0], or a scalar if there are no operands. Report invalid
+     * operands with tally_graph_refuse. */
     void (*shape)(tally_graph *g, tally_node *y);
     tally_status (*run)(const tally_call *c);
     /* Vector-Jacobian product: dx[i] <- the gradient of sum over k of <y[k], dy[k]>
