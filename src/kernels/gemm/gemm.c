@@ -231,7 +231,7 @@ tally_way tally_gemm_way_of(const tally_gemm *g)
 {
     if (g->half_a) return TALLY_MATMUL;
     if (g->int16 && tally_gemm_int16_pays(g->p)) return TALLY_INT16;
-    if (g->stored_b.at) return own_way(g->turn, g->p);
+    if (g->stored_b.at || g->reproducible) return own_way(g->turn, g->p);
     return suits_row_sums(g) ? TALLY_ROW_SUMS : tally_gemm_way(g->turn, g->p);
 }
 

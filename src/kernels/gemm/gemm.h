@@ -83,6 +83,7 @@ typedef struct tally_gemm {
     bool panels;            /* half_b is packed, as NT; only for tally_gemm_share */
     tally_stored stored_b;  /* replaces b if its `at` is set; row_b counts its values */
     bool int16;             /* multiply in 16-bit integers if the shape pays for it */
+    bool reproducible;      /* by our kernels, so that all ranks get the same bits */
     const tally_real *bias; /* without add: c <- a b + this row; may be NULL */
 } tally_gemm;
 

@@ -5,7 +5,9 @@
  * A tall X is multiplied from the right, with G = X' X.  Since P is symmetric, the next Gram matrix
  * is P G P.  So several iterations are fused: they work on small square matrices, and X is multiplied
  * once by the product of their P.  All these matrices are polynomials in G, so their products are
- * symmetric, and only the blocks on and above the diagonal are computed. */
+ * symmetric, and only the blocks on and above the diagonal are computed.
+ *
+ * The multiplications are reproducible, because all ranks repeat those of an outer optimizer. */
 
 #include "kernels/linalg/newton_schulz.h"
 
@@ -72,6 +74,7 @@ static void symmetric_product(tally_turn turn, tally_product p, const tally_real
         g.p.columns = side - i;
         g.a += i * (turn == TALLY_TN ? 1 : g.row_a);
         g.b += i * (turn == TALLY_NT ? g.row_b : 1);
+        g.reproducible = true;
         tally_gemm_share(&g);
     }
     tally_share_range((side - 1) / stripe * stripe / TILE, TILE * side, mirror,
@@ -126,8 +129,11 @@ static void iterate(newton_schulz n, size_t count, const tally_real *x,
         square_product(side, p, product, spare);
         swap(&product, &spare);
     }
-    tally_gemm_nn((tally_product){n.rows, n.columns, side}, is_wide ? product : x,
-                  is_wide ? x : product, false, next);
+    tally_gemm g = tally_gemm_of(TALLY_NN, (tally_product){n.rows, n.columns, side},
+                                 is_wide ? product : x, is_wide ? x : product, next);
+
+    g.reproducible = true;
+    tally_gemm_share(&g);
 }
 
 size_t tally_newton_schulz_workspace(newton_schulz n)

@@ -274,9 +274,12 @@ static void take_apart(tally_exchange *x, const part *m)
     const tally_real *q = x->state.at[FACTORS];
     const tally_real share = (tally_real)(1 / (double)x->comm->size);
     const tally_real rate = (tally_real)f->rate;
+    tally_gemm g =
+        tally_gemm_of(TALLY_NT, (tally_product){m->rows, m->columns, m->rank},
+                      f->p + m->p, q + m->q, e);
 
-    tally_gemm_nt((tally_product){m->rows, m->columns, m->rank}, f->p + m->p, q + m->q,
-                  false, e);
+    g.reproducible = true; /* every rank computes a */
+    tally_gemm_share(&g);
     tally_share_range(m->rows * m->columns, 1, keep_residual,
                       &(residual){e, v, rate, share});
 }
