@@ -8,7 +8,6 @@
 
 #include "api/program_state.h"
 #include "base/declaration.h"
-#include "base/status.h"
 #include "comm/collective/butterfly/merge.h"
 #include "comm/comm.h"
 #include "comm/monitor/survey.h"

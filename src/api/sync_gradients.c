@@ -11,7 +11,6 @@
 
 #include "api/sync.h"
 #include "base/allocation.h"
-#include "base/scalar.h"
 #include "base/spec/pairs.h"
 #include "base/text.h"
 #include "kernels/vector/arrays.h"

@@ -4,7 +4,6 @@
  * checkpoint.  Any number of ranks share the rows.  What is found is told, and kept among the
  * metrics of that step, where `tally report` finds it. */
 
-#include "base/file.h"
 #include "base/system/directory.h"
 #include "comm/comm.h"
 #include "data/messages/advice.h"

@@ -3,7 +3,6 @@
 
 #include "tools/tune/tune.h"
 
-#include "base/file.h"
 #include "base/spec/pairs.h"
 #include "base/system/directory.h"
 #include "base/text.h"

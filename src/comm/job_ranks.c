@@ -2,7 +2,6 @@
 
 #include "comm/job_ranks.h"
 
-#include "base/allocation.h"
 #include "comm/comm.h"
 
 tally_status tally_job_ranks_inherit(tally_comm *part, const tally_comm *from,

@@ -4,7 +4,6 @@
 
 #include "base/declaration.h"
 #include "comm/collective/blocking.h"
-#include "comm/comm.h"
 #include "comm/nodes.h"
 #include "comm/tags.h"
 

@@ -20,7 +20,6 @@
 
 #include "data/detect.h"
 
-#include "base/file.h"
 #include "base/system/directory.h"
 #include "data/graph/graph.h"
 #include "data/image/shards/probe.h"

@@ -12,7 +12,6 @@
 #include "base/allocation.h"
 #include "base/declaration.h"
 #include "comm/collective/blocking.h"
-#include "comm/comm.h"
 #include "comm/tags.h"
 #include "data/blocks/group.h"
 #include "data/files/record.h"

@@ -13,7 +13,6 @@
 #include "parallel/exchange/exchange.h"
 #include "parallel/exchange/levels.h"
 #include "plan/request/settings.h"
-#include "run/config/config.h"
 #include "run/rows/exchange.h"
 #include "train/admm/admm.h"
 #include "train/server/server.h"

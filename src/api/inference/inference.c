@@ -16,7 +16,6 @@
 #include "model/pretrained/hub/hub.h"
 #include "model/tuning/peft.h"
 #include "model/tuning/tuning.h"
-#include "plan/request/names.h"
 #include "plan/request/settings.h"
 #include "run/checkpoint/description.h"
 #include "run/config/config.h"

@@ -3,7 +3,6 @@
 #include "api/inference/inference.h"
 #include "base/declaration.h"
 #include "base/text.h"
-#include "data/source.h"
 #include "data/tabular/csv/csv_parse.h"
 #include "data/tabular/csv/csv_summary.h"
 #include "data/tabular/csv/values.h"

@@ -10,7 +10,6 @@
 #include <arpa/inet.h>
 #include <ifaddrs.h>
 #include <math.h>
-#include <net/if.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>

@@ -14,7 +14,6 @@
 #include "base/file.h"
 #include "base/mirror.h"
 #include "base/scalar.h"
-#include "base/status.h"
 #include "data/blocks/replay.h"
 #include "data/files/digest.h"
 #include "data/files/names.h"

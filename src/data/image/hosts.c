@@ -2,7 +2,6 @@
 
 #include "data/image/hosts.h"
 
-#include "base/allocation.h"
 #include "data/blocks/hosts.h"
 #include "data/compare.h"
 

@@ -7,7 +7,6 @@
 #include "data/jsonl/chat_schema.h"
 
 #include "base/file.h"
-#include "data/json.h"
 #include "data/text/chat/templates.h"
 
 #include <stdio.h>

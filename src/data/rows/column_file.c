@@ -8,7 +8,6 @@
  * Integers are little-endian and have 64 bits.  The buffers and the keys are those of tally_arrow_column. */
 
 #include "data/io/file.h"
-#include "data/json.h"
 #include "data/rows/arrow.h"
 
 #include <sys/stat.h>

@@ -2,9 +2,7 @@
 
 #include "data/rows/listing.h"
 
-#include "base/allocation.h"
 #include "base/file.h"
-#include "data/files/record.h"
 #include "data/files/results.h"
 #include "data/io/file.h"
 #include "data/io/file_name.h"

@@ -8,7 +8,6 @@
 #include "base/option.h"
 #include "base/status.h"
 #include "base/text.h"
-#include "data/source.h"
 #include "data/text/text.h"
 
 #include <stdio.h>

@@ -9,7 +9,6 @@
 #include "data/windows/token_file.h"
 
 #include "base/scalar.h"
-#include "data/files/record.h"
 #include "data/io/file.h"
 #include "data/io/file_name.h"
 #include "data/io/file_type.h"

@@ -8,7 +8,6 @@
 #include "base/text.h"
 #include "data/blocks/group.h"
 #include "data/blocks/replay.h"
-#include "data/files/record.h"
 #include "data/holdout.h"
 #include "data/io/file.h"
 #include "data/note.h"

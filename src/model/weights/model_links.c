@@ -6,7 +6,6 @@
 #include "model/weights/model_links.h"
 
 #include "base/spec/pairs.h"
-#include "base/status.h"
 #include "data/json.h"
 
 #include <stdlib.h>

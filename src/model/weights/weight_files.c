@@ -8,7 +8,6 @@
 
 #include "model/weights/weight_files.h"
 
-#include "base/allocation.h"
 #include "base/status.h"
 #include "base/system/mapped_files.h"
 #include "data/json.h"

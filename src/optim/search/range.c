@@ -2,8 +2,6 @@
 
 #include "optim/search/range.h"
 
-#include "tally/option.h"
-
 #include "base/option.h"
 #include "base/text.h"
 

@@ -13,7 +13,6 @@
 
 #include "base/declaration.h"
 #include "base/spec/pairs.h"
-#include "base/status.h"
 #include "parallel/exchange/cost.h"
 #include "parallel/exchange/gather.h"
 

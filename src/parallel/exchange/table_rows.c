@@ -1,7 +1,6 @@
 /* table_rows.c — what the exchange of a model's dense layers implies for the rows of its table. */
 
 #include "base/declaration.h"
-#include "base/status.h"
 #include "parallel/exchange/gather.h"
 
 #include <math.h>

@@ -7,7 +7,6 @@
 
 #include "parallel/exchange/vote_route.h"
 
-#include "base/status.h"
 #include "comm/collective/route/congestion.h"
 #include "comm/two_level.h"
 #include "kernels/bits/bits.h"

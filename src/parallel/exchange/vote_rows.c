@@ -5,7 +5,6 @@
 
 #include "parallel/exchange/vote_rows.h"
 
-#include "base/status.h"
 #include "kernels/bits/bits.h"
 
 #include <string.h>

@@ -6,9 +6,7 @@
 
 #include "parallel/rows/coder.h"
 
-#include "base/allocation.h"
 #include "base/declaration.h"
-#include "base/status.h"
 #include "parallel/codec/memory.h"
 
 #include <math.h>

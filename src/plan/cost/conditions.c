@@ -4,7 +4,6 @@
 
 #include "base/declaration.h"
 #include "base/option.h"
-#include "base/status.h"
 #include "comm/subset.h"
 #include "parallel/attack/attack.h"
 #include "parallel/partition/shards.h"

@@ -17,7 +17,6 @@
 #include "plan/method/micro_batches.h"
 #include "plan/recipe/recipe_constants.h"
 #include "train/common/learner/work_distribution.h"
-#include "train/trainer.h"
 
 #include <math.h>
 #include <stdlib.h>

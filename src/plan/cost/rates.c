@@ -6,11 +6,8 @@
 
 #include "plan/cost/rates.h"
 
-#include "tally/codec.h"
-
 #include "base/declaration.h"
 #include "base/spec/pairs.h"
-#include "parallel/exchange/exchange.h"
 
 #include <math.h>
 

@@ -9,7 +9,6 @@
 
 #include "comm/two_level.h"
 #include "parallel/buckets/owner_exchange.h"
-#include "plan/request/names.h"
 
 #include <stdio.h>
 

@@ -3,13 +3,11 @@
 #include "plan/exchange/rows.h"
 
 #include "base/declaration.h"
-#include "base/option.h"
 #include "base/spec/pairs.h"
 #include "optim/clip/clip.h"
 #include "optim/rows/row_update.h"
 #include "parallel/exchange/exchange.h"
 #include "plan/request/settings.h"
-#include "train/common/learner/learner.h"
 
 /* An attack on gradients or messages needs the whole vector. */
 static bool attack_needs_dense_step(const char *spec)

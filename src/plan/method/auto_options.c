@@ -5,7 +5,6 @@
 #include "base/text.h"
 #include "plan/method/validation.h"
 #include "plan/recipe/recipe.h"
-#include "plan/request/names.h"
 
 #include <string.h>
 

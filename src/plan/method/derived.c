@@ -2,7 +2,6 @@
 
 #include "base/option.h"
 #include "base/text.h"
-#include "plan/request/names.h"
 #include "plan/request/settings.h"
 
 #include <assert.h>

@@ -7,7 +7,6 @@
 #include "base/aliases.h"
 #include "base/text.h"
 #include "plan/method/validation.h"
-#include "plan/request/names.h"
 #include "train/trainer.h"
 
 #include <string.h>

@@ -10,7 +10,6 @@
 #include "base/option.h"
 #include "base/spec/pairs.h"
 #include "base/text.h"
-#include "model/model.h"
 #include "model/pretrained/classifier/classifier.h"
 #include "plan/method/implied.h"
 #include "plan/method/micro_batches.h"

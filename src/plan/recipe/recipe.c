@@ -4,7 +4,6 @@
 
 #include "base/option.h"
 #include "base/text.h"
-#include "plan/request/names.h"
 
 #include <math.h>
 #include <stdarg.h>

@@ -1,8 +1,6 @@
 /* members.c — which members of a family a spec names (none, one or several), and the keys that it
  * takes from another spec of the same member. */
 
-#include "tally/probe.h"
-
 #include "base/spec/pairs.h"
 #include "base/text.h"
 #include "data/augment/augment.h"

@@ -2,11 +2,9 @@
 
 #include "plan/request/names.h"
 
-#include "base/allocation.h"
 #include "base/declaration.h"
 #include "base/file.h"
 #include "base/option.h"
-#include "base/spec/pairs.h"
 #include "base/system/directory.h"
 #include "base/text.h"
 #include "data/augment/augment.h"

@@ -8,7 +8,6 @@
 
 #include "base/option.h"
 #include "base/spec/pairs.h"
-#include "base/text.h"
 #include "plan/request/settings.h"
 
 #include <stdio.h>

@@ -9,8 +9,6 @@
 #include "base/text.h"
 #include "data/json.h"
 #include "data/messages/advice.h"
-#include "parallel/exchange/exchange.h"
-#include "plan/request/names.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -8,7 +8,6 @@
 #include "data/json.h"
 #include "parallel/buckets/owner_exchange.h"
 #include "plan/recipe/recipe.h"
-#include "plan/request/names.h"
 #include "plan/resume/changes.h"
 
 #include <math.h>

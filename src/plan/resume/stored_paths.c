@@ -8,10 +8,8 @@
 #include "base/file.h"
 #include "base/mirror.h"
 #include "base/spec/pairs.h"
-#include "base/system/directory.h"
 #include "base/text.h"
 #include "data/json.h"
-#include "plan/request/names.h"
 #include "plan/request/settings.h"
 
 #include <fnmatch.h>

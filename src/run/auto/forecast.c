@@ -18,7 +18,6 @@
 #include "plan/exchange/rows.h"
 #include "plan/method/auto_options.h"
 #include "plan/plan.h"
-#include "plan/request/names.h"
 #include "run/auto/measurement.h"
 #include "run/auto/trial.h"
 #include "run/internals.h"

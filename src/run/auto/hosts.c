@@ -13,7 +13,6 @@
 #include "comm/nodes.h"
 #include "comm/progress.h"
 #include "comm/subset.h"
-#include "plan/request/settings.h"
 #include "run/elastic/supervision.h"
 #include "run/internals.h"
 #include "train/server/server.h"

@@ -7,8 +7,6 @@
 
 #include "run/auto/timing.h"
 
-#include "tally/tally.h"
-
 #include "base/allocation.h"
 #include "base/declaration.h"
 #include "base/scalar.h"

@@ -12,7 +12,6 @@
 #include "comm/transport/sim/sim.h"
 #include "comm/transport/virtual/pool.h"
 #include "data/holdout.h"
-#include "plan/request/names.h"
 #include "run/config/config.h"
 #include "run/data/order.h"
 #include "run/health/binding.h"

@@ -19,7 +19,6 @@
 #include "parallel/exchange/exchange.h"
 #include "plan/recipe/recipe.h"
 #include "run/auto/timing.h"
-#include "run/config/config.h"
 #include "run/internals.h"
 #include "run/rows/exchange.h"
 #include "run/rows/sharded_table.h"

@@ -4,11 +4,9 @@
  * and these replace a change of the same step, which a kill may have left incomplete.
  * A run that repeats them keeps a copy in its manifest, so it resumes without the earlier folder. */
 
-#include "base/file.h"
 #include "base/system/directory.h"
 #include "base/text.h"
 #include "comm/comm.h"
-#include "data/json.h"
 #include "run/balance/balance.h"
 #include "run/checkpoint/description.h"
 #include "run/internals.h"

@@ -11,10 +11,8 @@
 #include "comm/comm.h"
 #include "plan/request/settings.h"
 #include "run/balance/balance.h"
-#include "run/config/config.h"
 #include "run/elastic/supervision.h"
 #include "run/footprint.h"
-#include "run/internals.h"
 #include "train/common/balance/speed.h"
 #include "train/common/observer.h"
 

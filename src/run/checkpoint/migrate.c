@@ -17,7 +17,6 @@
 #include "base/spec/pairs.h"
 #include "data/io/decoder.h"
 #include "data/json.h"
-#include "data/source.h"
 #include "run/checkpoint/description.h"
 
 #include <stdio.h>

@@ -16,7 +16,6 @@
 #include "data/json.h"
 #include "data/order/order.h"
 #include "model/pretrained/pretrained.h"
-#include "plan/request/names.h"
 #include "plan/request/settings.h"
 #include "run/checkpoint/description.h"
 #include "run/data/files.h"

@@ -10,8 +10,6 @@
 #include "run/config/config.h"
 #include "train/common/observer.h"
 
-#include <stdio.h>
-
 static bool is_automatic(const char *spec)
 {
     return tally_spec_provides(&tally_precision_family, spec, "automatic_precision");

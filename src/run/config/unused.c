@@ -9,7 +9,6 @@
 #include "base/spec/pairs.h"
 #include "base/text.h"
 #include "model/net.h"
-#include "plan/request/names.h"
 #include "run/config/config.h"
 #include "train/common/observer.h"
 

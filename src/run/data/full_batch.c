@@ -3,9 +3,7 @@
  * File sizes only suggest the size in memory.  The memory plan refuses the run once the samples
  * have been counted. */
 
-#include "base/option.h"
 #include "base/system/memory.h"
-#include "plan/request/names.h"
 #include "plan/request/settings.h"
 #include "run/dataset.h"
 #include "train/common/observer.h"

@@ -4,8 +4,6 @@
 
 #include "base/option.h"
 #include "plan/plan.h"
-#include "plan/recipe/recipe.h"
-#include "plan/request/names.h"
 #include "run/internals.h"
 
 #include <jansson.h>

@@ -7,7 +7,6 @@
 #include "comm/transport/mpi/library.h"
 #include "data/note.h"
 #include "kernels/machine/topology.h"
-#include "run/checkpoint/folder.h"
 #include "train/common/observer.h"
 #include "train/trainer.h"
 

@@ -10,7 +10,6 @@
 #include "run/config/config.h"
 #include "run/memory/advice.h"
 #include "train/common/memory/trainers.h"
-#include "train/trainer.h"
 
 #include <math.h>
 #include <stdio.h>

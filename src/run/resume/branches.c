@@ -7,8 +7,6 @@
 
 #include "base/allocation.h"
 #include "comm/collective/blocking.h"
-#include "comm/collective/records/fold.h"
-#include "comm/collective/reduce.h"
 #include "comm/comm.h"
 #include "run/checkpoint/description.h"
 #include "run/checkpoint/rewind/rewind.h"

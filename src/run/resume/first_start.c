@@ -9,7 +9,6 @@
 
 #include "base/file.h"
 #include "base/mirror.h"
-#include "base/option.h"
 #include "base/system/directory.h"
 #include "comm/collective/butterfly/merge.h"
 #include "plan/request/settings.h"
@@ -18,7 +17,6 @@
 #include <libgen.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 enum { MAX_LINKS = 40 }; /* as in Linux */

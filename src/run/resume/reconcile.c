@@ -18,7 +18,6 @@
 #include "base/mirror.h"
 #include "base/scalar.h"
 #include "base/strbuf.h"
-#include "base/system/directory.h"
 #include "comm/collective/blocking.h"
 #include "comm/collective/records/fold.h"
 #include "comm/collective/reduce.h"

@@ -10,7 +10,6 @@
 #include "data/json.h"
 #include "model/model.h"
 #include "optim/optimizer/rule.h"
-#include "plan/request/names.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/description.h"
 #include "run/setup/stages.h"

@@ -2,7 +2,6 @@
 
 #include "run/rows/exchange.h"
 
-#include "base/declaration.h"
 #include "optim/optimizer/signum.h"
 #include "parallel/exchange/exchange.h"
 #include "plan/exchange/rows.h"

@@ -5,7 +5,6 @@
 #include "base/declaration.h"
 #include "base/system/memory.h"
 #include "comm/comm.h"
-#include "model/forward_gradient.h"
 #include "model/net.h"
 #include "run/checkpoint/split/remote.h"
 #include "train/other/row_server/model.h"

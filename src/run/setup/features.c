@@ -14,7 +14,6 @@
 #include "model/pretrained/pretrained.h"
 #include "model/stage/cuts.h"
 #include "parallel/partition/shards.h"
-#include "run/config/config.h"
 #include "run/internals.h"
 #include "run/setup/transfer.h"
 #include "train/common/observer.h"

@@ -14,7 +14,6 @@
 #include "data/json.h"
 #include "plan/request/stored_source.h"
 #include "run/checkpoint/description.h"
-#include "run/config/config.h"
 #include "run/plan/request.h"
 #include "run/setup/setup.h"
 

@@ -6,8 +6,6 @@
  *     its stage of a pipeline
  *     the penalty, whose gradient is exact and needs no estimate */
 
-#include "tally/tally.h"
-
 #include "base/scalar.h"
 #include "base/text.h"
 #include "comm/collective/records/fold.h"

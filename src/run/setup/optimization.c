@@ -12,7 +12,6 @@
 #include "plan/exchange/buckets.h"
 #include "plan/request/settings.h"
 #include "run/balance/global_batch.h"
-#include "run/config/config.h"
 #include "run/footprint.h"
 #include "run/internals.h"
 #include "run/rows/sharded_table.h"

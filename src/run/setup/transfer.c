@@ -7,7 +7,6 @@
 
 #include "tally/layout.h"
 
-#include "base/declaration.h"
 #include "data/json.h"
 #include "model/forward_gradient.h"
 #include "model/model.h"

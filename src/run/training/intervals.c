@@ -14,7 +14,6 @@
 #include "run/training/intervals.h"
 
 #include "base/scalar.h"
-#include "base/status.h"
 #include "base/stop.h"
 #include "base/system/clock.h"
 #include "comm/collective/butterfly/merge.h"
@@ -24,7 +23,6 @@
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/policy.h"
 #include "run/checkpoint/schedule/automatic_folder.h"
-#include "run/config/config.h"
 #include "run/internals.h"
 #include "run/metrics/quantization.h"
 #include "run/rows/sharded_table.h"

@@ -5,7 +5,6 @@
 #include "base/declaration.h"
 #include "data/pairs.h"
 #include "parallel/attack/attack.h"
-#include "run/config/config.h"
 #include "run/internals.h"
 #include "run/setup/stages.h"
 #include "train/trainer.h"

@@ -29,7 +29,6 @@
 #include "model/loss/pairs.h"
 #include "model/score.h"
 #include "parallel/attack/attack.h"
-#include "run/config/config.h"
 #include "run/internals.h"
 #include "run/setup/reference.h"
 #include "run/training/interrupt.h"

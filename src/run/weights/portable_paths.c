@@ -6,7 +6,6 @@
 #include "run/weights/portable_paths.h"
 
 #include "base/mirror.h"
-#include "base/status.h"
 #include "base/strbuf.h"
 #include "base/text.h"
 #include "data/json.h"

@@ -8,7 +8,6 @@
 #include "plan/corrections/admm_layout.h"
 #include "plan/method/validation.h"
 #include "plan/plan.h"
-#include "plan/request/names.h"
 #include "run/auto/hosts.h"
 #include "run/internals.h"
 #include "run/plan/request.h"

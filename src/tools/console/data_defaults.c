@@ -7,7 +7,6 @@
 #include "base/aliases.h"
 #include "base/option.h"
 #include "plan/plan.h"
-#include "plan/request/names.h"
 #include "plan/request/settings.h"
 
 #include <string.h>

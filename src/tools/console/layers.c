@@ -2,8 +2,6 @@
 
 #include "tools/console/layers.h"
 
-#include "tally/tally.h"
-
 #include "base/file.h"
 #include "base/text.h"
 #include "data/detect.h"

@@ -6,7 +6,6 @@
 #include "comm/transport/mpi/fabric.h"
 #include "comm/transport/mpi/library.h"
 
-#include <arpa/inet.h>
 #include <ifaddrs.h>
 #include <net/if.h>
 #include <stdio.h>

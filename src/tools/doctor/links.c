@@ -4,8 +4,6 @@
 #include "comm/measurement.h"
 #include "tools/doctor/doctor.h"
 
-#include <stdio.h>
-
 enum { MAX_FULLY_PAIRED = 8 };
 
 static tally_status look(const doctor *d, void *racks)

@@ -4,7 +4,6 @@
 #include "base/aliases.h"
 #include "base/declaration.h"
 #include "data/files/record.h"
-#include "data/source.h"
 #include "data/tabular/blocks/column_union.h"
 #include "data/tabular/csv/csv_parse.h"
 #include "data/units/input.h"

@@ -2,11 +2,8 @@
 
 #include "tools/report/annotations.h"
 
-#include "tally/run.h"
-
 #include "base/declaration.h"
 #include "plan/method/micro_batches.h"
-#include "run/config/config.h"
 
 #include <inttypes.h>
 #include <stdio.h>

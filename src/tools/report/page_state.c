@@ -1,7 +1,5 @@
 /* page_state.c — the strings that a page owns, and what its runs have logged. */
 
-#include "tally/comm.h"
-
 #include "base/aliases.h"
 #include "base/declaration.h"
 #include "tools/report/page.h"

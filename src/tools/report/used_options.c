@@ -4,7 +4,6 @@
  * components say which of them were read.  No file of the run is opened for that. */
 
 #include "base/spec/pairs.h"
-#include "plan/request/names.h"
 #include "run/config/config.h"
 #include "tools/report/folder.h"
 

@@ -6,7 +6,6 @@
  * A finished trial is saved before the next one is assigned. */
 
 #include "base/scalar.h"
-#include "base/status.h"
 #include "comm/collective/blocking.h"
 #include "comm/tags.h"
 #include "run/checkpoint/lock.h"

@@ -3,9 +3,6 @@
  * The ranks are split into groups that each train one trial at a time (trial.c).  Rank 0
  * also runs the scheduler (scheduler.c).  No database or server is needed. */
 
-#include "tally/tally.h"
-
-#include "base/file.h"
 #include "base/status.h"
 #include "base/text.h"
 #include "comm/comm.h"

@@ -6,8 +6,6 @@
  * Rank 0 also trains, and serves the scheduler between its steps.  A trial that
  * diverges or has invalid options fails alone; the search continues. */
 
-#include "tally/tally.h"
-
 #include "comm/comm.h"
 #include "plan/request/names.h"
 #include "run/config/config.h"

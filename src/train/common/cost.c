@@ -2,8 +2,6 @@
 
 #include "train/common/cost.h"
 
-#include "tally/codec.h"
-
 #include "base/declaration.h"
 #include "base/scalar.h"
 #include "model/layer/norm.h"

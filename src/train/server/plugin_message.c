@@ -2,7 +2,6 @@
 
 #include "train/server/plugin_message.h"
 
-#include "comm/comm.h"
 #include "train/server/protocol.h"
 
 #include <stdlib.h>

@@ -8,7 +8,6 @@
 #include "tally/tally.h"
 
 #include "base/allocation.h"
-#include "base/option.h"
 #include "cli/elastic/channel.h"
 #include "model/pretrained/hub/hub.h"
 #include "plan/plan.h"

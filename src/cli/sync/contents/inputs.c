@@ -12,7 +12,6 @@
 #include "model/pretrained/hub/adapter_folder.h"
 #include "model/pretrained/hub/hub.h"
 #include "plan/plan.h"
-#include "plan/request/names.h"
 #include "plan/request/settings.h"
 #include "run/checkpoint/description.h"
 #include "run/checkpoint/rewind/location.h"

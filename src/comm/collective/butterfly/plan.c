@@ -8,7 +8,6 @@
 #include "comm/collective/butterfly/plan.h"
 
 #include "base/scalar.h"
-#include "base/status.h"
 
 #include <string.h>
 

@@ -6,7 +6,6 @@
 #include "comm/collective/butterfly/stage.h"
 
 #include "base/scalar.h"
-#include "base/status.h"
 #include "comm/collective/in_order.h"
 #include "kernels/vector/ranges.h"
 

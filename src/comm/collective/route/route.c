@@ -18,7 +18,6 @@
 #include "comm/collective/route/route.h"
 
 #include "base/scalar.h"
-#include "base/status.h"
 #include "comm/collective/cost.h"
 #include "comm/process_group/reduction.h"
 

@@ -10,7 +10,6 @@
 #include "base/system/interface.h"
 #include "base/text.h"
 #include "comm/collective/blocking.h"
-#include "comm/comm.h"
 #include "comm/nodes.h"
 #include "comm/tags.h"
 #include "comm/transport/mpi/fabric.h"

@@ -5,8 +5,6 @@
 
 #include "data/graph/input/split_columns.h"
 
-#include "data/tabular/csv/csv_parse.h"
-
 #include <stdio.h>
 
 static const char *const split_words[TALLY_GRAPH_SPLITS] = {

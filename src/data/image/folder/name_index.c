@@ -5,8 +5,6 @@
 
 #include "data/image/folder/name_index.h"
 
-#include "base/allocation.h"
-
 #include <stdlib.h>
 #include <string.h>
 

@@ -7,7 +7,6 @@
 
 #include "base/file.h"
 #include "base/text.h"
-#include "data/files/record.h"
 #include "data/image/shards/probe.h"
 #include "data/image/shards/reader.h"
 #include "data/rows/files.h"

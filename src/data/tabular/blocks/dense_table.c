@@ -3,7 +3,6 @@
 #include "data/tabular/blocks/dense_table.h"
 
 #include "base/option.h"
-#include "base/text.h"
 #include "data/blocks/cache.h"
 #include "data/blocks/group.h"
 #include "data/io/file_name.h"

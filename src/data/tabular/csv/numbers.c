@@ -9,8 +9,6 @@
  * How to Read Floating Point Numbers Accurately, 1990); other numbers go to the C library.
  * A plain number takes 10 ns. */
 
-#include "tally/layout.h"
-
 #include "base/locale/utf8.h"
 #include "data/tabular/csv/cells.h"
 #include "data/unicode/unicode.h"

@@ -4,7 +4,6 @@
 
 #include "data/text/tokenizer/word_list.h"
 
-#include "data/json.h"
 #include "data/text/tokenizer/settings.h"
 
 #include <string.h>

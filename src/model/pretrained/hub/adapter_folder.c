@@ -4,7 +4,6 @@
 
 #include "base/declaration.h"
 #include "base/option.h"
-#include "base/status.h"
 #include "base/system/directory.h"
 #include "data/json.h"
 #include "data/text/tokenizer/settings.h"

@@ -2,7 +2,6 @@
 
 #include "run/checkpoint/rewind/outputs.h"
 
-#include "base/spec/pairs.h"
 #include "base/system/directory.h"
 #include "data/io/file_name.h"
 #include "data/json.h"

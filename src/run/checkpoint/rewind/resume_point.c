@@ -7,7 +7,6 @@
 #include "base/system/directory.h"
 #include "data/json.h"
 #include "data/messages/advice.h"
-#include "plan/request/names.h"
 #include "plan/request/settings.h"
 #include "plan/resume/resume.h"
 #include "plan/resume/stored_paths.h"

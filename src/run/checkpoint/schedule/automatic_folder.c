@@ -5,7 +5,6 @@
 
 #include "run/checkpoint/schedule/automatic_folder.h"
 
-#include "base/status.h"
 #include "base/text.h"
 #include "comm/comm.h"
 #include "data/messages/advice.h"
@@ -13,7 +12,6 @@
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/folder.h"
 #include "run/checkpoint/policy.h"
-#include "run/config/config.h"
 #include "run/internals.h"
 #include "run/metrics/metrics.h"
 #include "run/rows/sharded_table.h"

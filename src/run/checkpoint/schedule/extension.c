@@ -6,7 +6,6 @@
 
 #include "run/checkpoint/schedule/extension.h"
 
-#include "data/json.h"
 #include "optim/schedule/schedule.h"
 #include "run/checkpoint/description.h"
 #include "train/common/learner/learner.h"

@@ -7,7 +7,6 @@
 #include "tools/bench/fairness/fairness.h"
 
 #include "plan/plan.h"
-#include "plan/request/names.h"
 #include "tools/bench/runner/runner.h"
 #include "tools/bench/runner/subset.h"
 #include "tools/console/sizes.h"

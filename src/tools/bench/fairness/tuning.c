@@ -8,14 +8,11 @@
  * which is the first trial.  Without a validation set, a tenth of the training set is held out. */
 
 #include "base/option.h"
-#include "comm/collective/blocking.h"
 #include "plan/method/auto_options.h"
 #include "plan/plan.h"
-#include "plan/request/names.h"
 #include "tools/bench/html/html.h"
 #include "tools/bench/runner/runner.h"
 #include "tools/tune/tune.h"
-#include "train/trainer.h"
 
 #include <inttypes.h>
 #include <math.h>

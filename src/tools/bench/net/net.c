@@ -15,7 +15,6 @@
 #include "base/scalar.h"
 #include "base/text.h"
 #include "comm/measurement.h"
-#include "comm/nodes.h"
 #include "comm/transport/mpi/transport.h"
 #include "tools/bench/net/pairs.h"
 #include "tools/bench/sweep.h"

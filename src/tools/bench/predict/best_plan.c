@@ -1,7 +1,6 @@
 /* best_plan.c — the notes of `tally bench predict` on what --strategy auto or async would choose. */
 
 #include "base/digits.h"
-#include "base/status.h"
 #include "base/text.h"
 #include "plan/method/auto_options.h"
 #include "plan/request/settings.h"

@@ -5,7 +5,6 @@
 #include "base/declaration.h"
 #include "plan/method/validation.h"
 #include "plan/plan.h"
-#include "plan/request/names.h"
 #include "train/trainer.h"
 
 #include <stdlib.h>

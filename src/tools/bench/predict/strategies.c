@@ -1,6 +1,5 @@
 /* strategies.c — the prediction of the four strategies for each number of hosts. */
 
-#include "run/config/config.h"
 #include "run/method.h"
 #include "tools/bench/predict/predict.h"
 #include "tools/bench/strategies/table.h"

@@ -8,10 +8,8 @@
 
 #include "base/aliases.h"
 #include "base/system/directory.h"
-#include "comm/collective/blocking.h"
 #include "data/json.h"
 #include "parallel/plugin/plugins.h"
-#include "plan/request/names.h"
 #include "run/checkpoint/lock.h"
 #include "tools/bench/runner/subset.h"
 #include "tools/report/report.h"

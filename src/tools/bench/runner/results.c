@@ -14,7 +14,6 @@
 #include "train/other/local/mix.h"
 #include "train/other/row_server/service.h"
 #include "train/server/coding.h"
-#include "train/trainer.h"
 
 #include <math.h>
 #include <string.h>

@@ -6,7 +6,6 @@
 #include "tools/bench/runner/runner.h"
 
 #include "base/printable.h"
-#include "comm/collective/blocking.h"
 #include "tools/bench/html/html.h"
 #include "tools/bench/runner/folders.h"
 #include "tools/bench/runner/subset.h"

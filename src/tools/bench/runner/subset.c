@@ -5,7 +5,6 @@
 #include "tools/bench/runner/subset.h"
 
 #include "base/status.h"
-#include "comm/collective/blocking.h"
 #include "comm/comm.h"
 #include "comm/monitor/watch.h"
 #include "comm/subset.h"

@@ -2,8 +2,6 @@
 
 #include "tools/bench/scaling/request.h"
 
-#include "plan/request/names.h"
-#include "run/auto/hosts.h"
 #include "run/health/reproducibility.h"
 #include "tools/bench/compare.h"
 #include "tools/bench/predict/methods.h"

@@ -6,13 +6,11 @@
 #include "comm/measurement.h"
 
 #include "base/scalar.h"
-#include "comm/collective/blocking.h"
 #include "comm/subset.h"
 #include "comm/transport/sim/sim.h"
 #include "kernels/gemm/gemm.h"
 #include "plan/method/validation.h"
 #include "plan/plan.h"
-#include "plan/request/names.h"
 #include "run/auto/auto.h"
 #include "run/auto/hosts.h"
 #include "run/method.h"

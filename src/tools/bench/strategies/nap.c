@@ -7,11 +7,9 @@
 
 #include "base/declaration.h"
 #include "base/option.h"
-#include "comm/collective/blocking.h"
 #include "plan/plan.h"
 #include "tools/bench/predict/plan.h"
 #include "train/admm/driver.h"
-#include "train/trainer.h"
 
 #include <math.h>
 #include <stdio.h>

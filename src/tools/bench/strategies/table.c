@@ -18,7 +18,6 @@
 #include "tools/console/json.h"
 #include "tools/console/words.h"
 #include "train/admm/admm.h"
-#include "train/trainer.h"
 
 #include <math.h>
 #include <stdarg.h>

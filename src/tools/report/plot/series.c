@@ -2,8 +2,6 @@
 
 #include "tools/report/plot/series.h"
 
-#include "base/scalar.h"
-
 #include <math.h>
 #include <string.h>
 

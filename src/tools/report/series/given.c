@@ -6,7 +6,6 @@
 #include "base/aliases.h"
 #include "base/text.h"
 #include "data/json.h"
-#include "plan/request/names.h"
 #include "plan/request/settings.h"
 #include "tools/report/page.h"
 #include "tools/report/series/series.h"

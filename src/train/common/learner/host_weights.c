@@ -9,7 +9,6 @@
 
 #include "train/common/learner/host_weights.h"
 
-#include "base/allocation.h"
 #include "base/scalar.h"
 #include "comm/collective/blocking.h"
 #include "comm/comm.h"

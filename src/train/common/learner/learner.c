@@ -19,7 +19,6 @@
 #include "model/buffers.h"
 #include "optim/clip/clip.h"
 #include "optim/optimizer/rule.h"
-#include "optim/prox/prox.h"
 #include "train/common/learner/batch_statistics.h"
 #include "train/common/learner/byzantine.h"
 #include "train/common/learner/fused.h"

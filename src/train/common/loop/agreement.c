@@ -16,7 +16,6 @@
 #include "comm/monitor/mismatch.h"
 #include "comm/monitor/watch.h"
 #include "comm/tags.h"
-#include "parallel/codec/codec.h"
 #include "train/common/cost.h"
 #include "train/common/learner/byzantine.h"
 

@@ -9,7 +9,6 @@
 
 #include "train/common/loop/timing.h"
 
-#include "comm/job_ranks.h"
 #include "comm/monitor/trace.h"
 #include "comm/monitor/watch.h"
 #include "comm/transport/sim/sim.h"

@@ -12,7 +12,6 @@
 #include "base/scalar.h"
 #include "comm/tags.h"
 #include "data/source.h"
-#include "model/loss/loss.h"
 #include "model/net.h"
 #include "model/score.h"
 

@@ -7,7 +7,6 @@
 
 #include "base/scalar.h"
 #include "base/stop.h"
-#include "comm/collective/blocking.h"
 #include "comm/comm.h"
 #include "train/common/learner/learner.h"
 #include "train/common/observer.h"

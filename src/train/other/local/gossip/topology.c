@@ -20,7 +20,6 @@
 #include "tally/layout.h"
 
 #include "base/allocation.h"
-#include "base/file.h"
 #include "data/io/decoder.h"
 
 #include <ctype.h>

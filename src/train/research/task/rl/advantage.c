@@ -12,7 +12,6 @@
  * the order of features / rows.  No sum runs from one episode into the next. */
 
 #include "base/scalar.h"
-#include "base/status.h"
 #include "kernels/linalg/symmetric.h"
 #include "train/research/task/rl/policy.h"
 #include "train/trainer.h"

@@ -12,7 +12,6 @@
 
 #include "train/research/task/rl/gaussian_process.h"
 
-#include "base/status.h"
 #include "kernels/linalg/symmetric.h"
 #include "optim/scalar_adam.h"
 #include "train/trainer.h"

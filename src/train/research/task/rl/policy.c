@@ -17,7 +17,6 @@
 #include "train/research/task/rl/policy.h"
 
 #include "base/scalar.h"
-#include "base/status.h"
 #include "base/stop.h"
 #include "comm/monitor/trace.h"
 #include "comm/tags.h"
