@@ -20,6 +20,7 @@ typedef struct model_facts {
     double weights, matrices;
     double uses;        /* multiplications with a weight per sample, as a mean */
     double activations; /* of a sample */
+    double dropout;     /* in the config.json of a language model */
     bool is_transformer, has_convolutions, gets_new_head;
     /* The width of an embedding bag that reads the samples; 0: there is none. */
     double table_width;

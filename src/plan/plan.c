@@ -39,9 +39,21 @@ static void adapt_admm(recipe *r)
     admm_choose_layout(r, &job);
 }
 
+/* A preference loss compares the model with a reference that has no dropout. */
+static void choose_dropout(recipe *r)
+{
+    char rate[TALLY_NAME_MOST];
+
+    snprintf(rate, sizeof rate, "%g", r->facts->model.dropout);
+    if (r->facts->model.dropout > 0 && !r->has[CAP_pair_loss] &&
+        !r->facts->only_evaluates)
+        recipe_choose(r, "model.dropout", rate, "from config.json");
+}
+
 static tally_status choose_numbers(recipe *r)
 {
     sparse_choose_model(r);
+    choose_dropout(r);
     plan_choose_vote(r);
     gossip_choose_groups(r);
     TALLY_TRY(plan_choose_batch(r));
@@ -191,6 +203,25 @@ static tally_status copy_option(const tally_option *o, const tally_config *from,
                : tally_option_set("recipe", o, o->name, to, after);
 }
 
+/* A run has recorded a published model, with the absolute path of its folder, before it knows the facts. */
+static tally_status adopt_dropout(tally_config *own, const derived_value *dropout)
+{
+    char spec[TALLY_SPEC_MOST];
+    const tally_about *model;
+    void *keys;
+
+    if (!dropout) return TALLY_OK;
+    TALLY_TRY(tally_family_open(&tally_model_family, own->model, &model, &keys));
+    tally_status status =
+        tally_options_set("recipe", model, keys, "dropout", dropout->value);
+
+    if (!status) status = tally_spec_print(model, keys, spec, sizeof spec);
+    tally_options_close(model, keys);
+    return status
+               ? status
+               : tally_options_set("recipe", &tally_config_about, own, "model", spec);
+}
+
 /* own->resolved keeps its address, which the parts that are already open may hold. */
 static tally_status adopt(settings *own, settings *planned)
 {
@@ -198,6 +229,8 @@ static tally_status adopt(settings *own, settings *planned)
         if (!own->is_recorded[i])
             TALLY_TRY(copy_option(&tally_config_about.options[i], planned->resolved,
                                   own->resolved));
+    TALLY_TRY(
+        adopt_dropout(own->resolved, tally_derived_find(planned, "model.dropout")));
     const settings before = *own;
 
     *own = *planned;

@@ -103,7 +103,7 @@ def expect_loss(ours: float, theirs: float, what: object) -> None:
 
 def check_training(folder: Path, wanted: float) -> None:
     for ranks in 1, 3:
-        done = tally("train", "--model", f"pretrained:dir={folder}", "--data", DATA, *SGD.split(), "--batch", 8,
+        done = tally("train", "--model", f"pretrained:dir={folder},dropout=0", "--data", DATA, *SGD.split(), "--batch", 8,
                      "--comm", f"sim:ranks={ranks}", "--threads", 1, "--json")
         expect_loss(json.loads(done.stdout)["test_loss"], wanted, (folder, ranks))
 

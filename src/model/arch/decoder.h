@@ -49,9 +49,8 @@ typedef struct tally_decoder {
     bool gelu_gate, fused_gate; /* of swiglu: see that layer */
     const char *activation;     /* without swiglu: a layer's spec; NULL: exact GELU */
 
-    double deviation;   /* of random initial weights */
-    double dropout;     /* after the embedding and on each residual branch */
-    bool omits_dropout; /* its config.json asks for dropout, which it does not have */
+    double deviation; /* of random initial weights */
+    double dropout;   /* after the embedding and on each residual branch */
 } tally_decoder;
 
 /* Returns TALLY_MISMATCH, naming the model, unless the data of the network is text. */

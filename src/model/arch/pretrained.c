@@ -1,8 +1,7 @@
 /* pretrained.c — a published language model, from its Hugging Face folder.
  *
  * config.json selects the architecture, and the safetensors files give its initial weights
- * (model/pretrained).  The config's dropout rates are not applied, so that the loss in
- * training is that of transformers in evaluation mode; the option `dropout` adds some. */
+ * (model/pretrained).  The plan derives the option `dropout` from that config. */
 
 #include "model/pretrained/pretrained.h"
 
@@ -32,7 +31,7 @@ static const tally_option options[] = {
                  "scratch"),
     TALLY_OPTION(REAL, pretrained, dropout, "0", "[0, 1)",
                  "dropout probability after the embedding and on each residual branch; "
-                 "the rates in config.json are not used"),
+                 "a run derives it from config.json"),
     TALLY_OPTION(
         CHOICE, pretrained, quantize, "none", quantized_types,
         "keep the frozen matrices in 8 or 4 bits; the embedding and the output "
@@ -61,7 +60,6 @@ static tally_status build(const void *chosen, tally_net *net, size_t features,
         net->pretrained->quantized =
             (tally_stored_type)(TALLY_STORED_QUANTIZED + o->quantize - 1);
     d.dropout = o->dropout;
-    if (d.dropout > 0) d.omits_dropout = false;
     return tally_decoder_build(&d, &net->pretrained->config.architecture->parts, net,
                                (tally_part_listener){0});
 }

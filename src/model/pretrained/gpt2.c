@@ -39,12 +39,9 @@ static const char *key_of(const tally_keys *r, const char *own, const char *alia
 
 static void read_config(tally_keys *r, tally_decoder *d)
 {
-    static const char *const dropouts[] = {"embd_pdrop", "attn_pdrop", "resid_pdrop"};
     const char *heads = key_of(r, "n_head", "num_attention_heads");
 
-    for (size_t i = 0; i < sizeof dropouts / sizeof *dropouts; i++)
-        d->omits_dropout |=
-            !tally_key_value(r, dropouts[i]) || tally_key_is_set(r, dropouts[i]);
+    d->dropout = tally_key_rate(r, "resid_pdrop", 0.1);
     d->qkv_bias = d->out_bias = d->ffn_bias = true;
     d->vocabulary = tally_key_size(r, "vocab_size", 50257);
     d->context =

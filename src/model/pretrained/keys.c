@@ -82,6 +82,16 @@ double tally_key_positive(tally_keys *r, const char *key, double absent)
     return 1;
 }
 
+double tally_key_rate(tally_keys *r, const char *key, double absent)
+{
+    const json_t *value = tally_key_value(r, key);
+    const double rate = value ? json_number_value(value) : absent;
+
+    if ((!value || json_is_number(value)) && rate >= 0 && rate < 1) return rate;
+    tally_key_refuse(r, TALLY_FORMAT, key, "expected a number in [0, 1)");
+    return 0;
+}
+
 double tally_key_optional(tally_keys *r, const char *key, double absent)
 {
     if (tally_key_value(r, key)) return tally_key_positive(r, key, 0);

@@ -36,6 +36,7 @@ size_t tally_key_integer(tally_keys *r, const char *key, size_t absent, size_t l
                          size_t most);
 size_t tally_key_size(tally_keys *r, const char *key, size_t absent);
 double tally_key_positive(tally_keys *r, const char *key, double absent);
+double tally_key_rate(tally_keys *r, const char *key, double absent); /* in [0, 1) */
 /* Reads a positive number, but returns 0 for a key that is null, and for an absent one with
  * absent = 0. */
 double tally_key_optional(tally_keys *r, const char *key, double absent);

@@ -7,11 +7,6 @@
 
 void tally_read_sizes(tally_keys *r, tally_decoder *d, tally_default_sizes absent)
 {
-    static const char *const dropouts[] = {"attention_dropout", "hidden_dropout",
-                                           "embd_pdrop", "resid_pdrop"};
-
-    for (size_t i = 0; i < sizeof dropouts / sizeof *dropouts; i++)
-        d->omits_dropout |= tally_key_is_set(r, dropouts[i]);
     d->vocabulary = tally_key_size(r, "vocab_size", absent.vocabulary);
     d->context = tally_key_size(r, "max_position_embeddings", absent.context);
     d->layers = tally_key_integer(r, "num_hidden_layers", absent.layers, 1,

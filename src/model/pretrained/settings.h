@@ -15,7 +15,7 @@ typedef struct tally_default_sizes {
     bool tied;
 } tally_default_sizes;
 
-/* Reads the sizes, by the keys that Llama has for them, and whether there is dropout. */
+/* Reads the sizes, by the keys that Llama has for them. */
 void tally_read_sizes(tally_keys *r, tally_decoder *d, tally_default_sizes absent);
 
 /* sliding_window and layer_types.  d->windowed has the default of the latter. */

@@ -53,6 +53,8 @@ tally_status plan_describe(const settings *request, const settings *plan,
         if (is_open(request, plan, o->name, has_chosen))
             fits &= set_open(request, o->name, *options);
         else if (tally_config_field_is_of(o->name, PLANNED_OPTIONS " balance") ||
+                 (tally_config_field_is_of(o->name, "model") &&
+                  tally_derived_find(plan, "model.dropout")) ||
                  (request->resume.is_resumed &&
                   tally_config_field_is_of(o->name, "batch_norm")))
             fits &=

@@ -7,6 +7,7 @@
 #include "data/schema.h"
 #include "data/sequences.h"
 #include "model/net.h"
+#include "model/pretrained/pretrained.h"
 #include "plan/recipe/sparse.h"
 #include "run/plan/request.h"
 #include "run/setup/batch_norm.h"
@@ -56,6 +57,8 @@ static model_facts describe_model(const tally_run *run, const plan_facts *facts)
     }
     model.weights = (double)weights.length;
     model.is_transformer = net.decoder != NULL;
+    if (net.decoder && net.pretrained)
+        model.dropout = net.pretrained->config.decoder.dropout;
     tally_net_close(&net);
     tally_layout_close(&weights);
     tally_layout_close(&buffers);

@@ -29,9 +29,6 @@ tally_status run_record_base_model(tally_run *run)
 
     TALLY_TRY(tally_base_model_check(&run->net, run->options->base_hash, hash));
     if (hash[0]) TALLY_TRY(tally_settings_record(run->config, "base_hash", hash));
-    if (net && net->decoder && net->decoder->omits_dropout && !run->like)
-        run_warn(run, "the dropout rates in config.json are not applied; to "
-                      "train with dropout, add --model.dropout 0.1");
     if (!net || !net->tuning || !net->tuning->adapter) return TALLY_OK;
     TALLY_TRY(tally_spec_print(&net->tuning->adapter->about, net->tuning->options, spec,
                                sizeof spec));

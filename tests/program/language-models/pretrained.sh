@@ -29,6 +29,18 @@ done
 # ---- a new run takes the fast precision ----
 expect 0 "precision auto: " "$TALLY" train --model base "${rows[@]}" --steps 1
 
+# ---- a run trains with the dropout of the config, unless it is given or the loss has a reference ----
+copy gpt2 noisy 's/"resid_pdrop": 0.0/"resid_pdrop": 0.125/'
+weights() { "$TALLY" train "${rows[@]}" --steps 2 --quiet --json "$@" | field final_weights_xxh3; }
+dropped=$(weights --model "$golden/gpt2" --model.dropout 0.125)
+[ "$(weights --model noisy)" = "$dropped" ] || fail "the dropout of the config"
+[ "$(weights --model noisy --model.dropout 0)" = "$(weights --model "$golden/gpt2")" ] || fail "a given dropout of 0"
+"$TALLY" train --model noisy "${rows[@]}" --dry-run 2>err | grep -q '^model = .*dropout=0.125,' || fail "the dropout in a run file"
+echo '{"prompt": "Tom saw a cat.", "chosen": " It was good.", "rejected": " It was sad."}' >pairs.jsonl
+"$TALLY" train --model noisy --data pairs.jsonl --loss dpo --dry-run 2>err | grep -q '^model = .*dropout=0,' || fail "dropout under DPO"
+weights --model noisy --schedule constant --warmup 0 --output noisy-run >/dev/null
+[ "$(weights --resume noisy-run --steps 4)" = "$(weights --model noisy --schedule constant --warmup 0 --steps 4)" ] || fail "resuming with dropout"
+
 # ---- a resumed run has the same bits, also when the base folder is gone ----
 train=(train --model base "${rows[@]}" --precision float --batch-size 3 --schedule constant --warmup 2 --quiet --json)
 whole=$("$TALLY" "${train[@]}" --steps 6 | field test_loss)

@@ -4,16 +4,6 @@
 
 #include <string.h>
 
-double tally_key_rate(tally_keys *r, const char *key, double absent)
-{
-    const json_t *value = tally_key_value(r, key);
-    const double rate = value ? json_number_value(value) : absent;
-
-    if ((!value || json_is_number(value)) && rate >= 0 && rate < 1) return rate;
-    tally_key_refuse(r, TALLY_FORMAT, key, "expected a number in [0, 1)");
-    return 0;
-}
-
 void tally_read_encoder(tally_keys *r, tally_backbone *b, double dropout)
 {
     b->layers =

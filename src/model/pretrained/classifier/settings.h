@@ -5,9 +5,6 @@
 
 #include "model/pretrained/settings.h"
 
-/* A probability below 1. */
-double tally_key_rate(tally_keys *r, const char *key, double absent);
-
 /* The blocks, by the keys and with the defaults of BERT. */
 void tally_read_encoder(tally_keys *r, tally_backbone *b, double dropout);
 
