@@ -226,9 +226,6 @@ static void check_shards(const tally_run *run)
     else if (is_skewed && takes_local_steps(run))
         warn(run, "local steps drift apart on shards with different classes",
              "use fewer steps per round, or --strategy powersgd");
-    else if (has(run, "worker_steps") && !has(run, "asynchronous_rounds"))
-        warn(run, "a server weights local steps equally and not by the size of a shard",
-             "use --consistency local_sgd");
 }
 
 /* A sample that outweighs a whole batch makes an outlier of its gradient. */

@@ -59,7 +59,7 @@ static void choose_for_shards(const tally_run *run, batch_weighting *w)
                        !tally_selection_has(s, "estimator") &&
                        !tally_selection_has(s, "federated_rounds");
     w->mix_weighs_shards = tally_selection_has(s, "averaged_rounds") ||
-                           tally_selection_has(s, "asynchronous_rounds");
+                           tally_selection_has(s, "weighted_updates");
 }
 
 tally_status run_choose_weighting(tally_run *run)

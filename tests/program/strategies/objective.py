@@ -67,10 +67,11 @@ def unequal_shards():
 def unequal_shards_with_adam():
     """Adam cancels a worker's weight on its gradients.  Equal weights of these shards give 0.04 for the rare class."""
     data = table("prior.csv", [(0.001 * (i % 2), int(i < 20)) for i in range(200)])
-    for form in "delayed", "predicted":
+    for method in f"{SERVER} --consistency local_sgd", f"{SERVER} --consistency local_sgd:form=predicted", f"{SERVER} --consistency easgd", \
+            "--mix gossip", "--mix gossip:method=combine", "--mix gossip:method=tracking":
         common, rare = saved(f"{data} --model softmax --optimizer adam --lr 0.02 --schedule cosine --epochs 10 --batch-size 2 "
-                             f"--shards dirichlet:alpha=0.01 --seed 1 {SERVER} --consistency local_sgd:form={form}", 3)["dense1.bias"]
-        assert abs(1 / (1 + math.exp(common - rare)) - 0.1) < 0.02, (form, common, rare)
+                             f"--shards dirichlet:alpha=0.01 --seed 1 {method}", 2 + (SERVER in method))["dense1.bias"]
+        assert abs(1 / (1 + math.exp(common - rare)) - 0.1) < 0.02, (method, common, rare)
 
 
 def signs_of_rounds():
@@ -137,7 +138,6 @@ def warnings():
                          ("its own classes", f"{norm} --batch-norm local"),
                          ("majority", "--shards sizes --strategy vote"),
                          ("drift apart", "--shards dirichlet --strategy diloco"),
-                         ("steps equally", f"--shards sizes {SERVER} --consistency easgd"),
                          ("most batches lack", "--class-weights 99,1,1,1,1,1,1,1,1,1 --batch-size 1 --clip 1")]:
         assert words in run(f"--data digits --dry-run {flags}", 4).stderr, flags
     for flags in f"{norm} --compression bf16", f"--shards labels:k=4 {SERVER}", f"--shards sizes {SERVER} --consistency local_sgd", \

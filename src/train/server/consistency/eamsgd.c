@@ -80,7 +80,7 @@ static const tally_local_ops local = {.turn = tally_elastic_turn,
                                       .elastic = true};
 
 static const char declaration[] =
-    "provides sgd_defaults assumes_sgd\n"
+    "provides sgd_defaults assumes_sgd weighted_updates\n"
     "needs plain_sgd: the workers apply their own momentum\n"
     "ignores rule.l2 rule.decay: with --consistency eamsgd; use --penalty l2";
 

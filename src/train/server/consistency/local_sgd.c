@@ -199,7 +199,7 @@ static const tally_local_ops local = {.turn = turn,
                                       .own = true};
 
 static const char declaration[] =
-    "provides tolerates_momentum asynchronous_rounds\n"
+    "provides tolerates_momentum asynchronous_rounds weighted_updates\n"
     "if form=predicted provides predicted_rounds\n"
     "rejects trainer.damp trainer.compensate: no gradient reaches a server\n"
     "rejects prox: the outer update would undo it";

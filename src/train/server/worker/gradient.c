@@ -169,20 +169,15 @@ static void begin_gradient(worker *w, uint64_t ticket)
                         .rate = tally_schedule_rate(w->job->schedule, step)};
 }
 
-/* An adaptive optimizer would cancel a weight on the gradients, so the size of a shard scales the push. */
+/* The server weights the step of an elastic worker. */
 static void weigh_by_shard(worker *w)
 {
     const server_job *job = w->job;
-    const batch_weighting *weighting = w->learner.weighting;
+    const double weight = tally_local_weight(job, job->comm->rank);
 
-    if (!tally_sampler_is_partitioned(job->sampler) || !weighting ||
-        !weighting->weighs_shards || !weighting->mix_weighs_shards)
-        return;
-    const double weight = (double)job->sampler->shards->count[own_shard(w)] *
-                          job->workers / (double)job->sampler->train_count;
-
-    tally_vector_scale((tally_real)weight, w->slot->g, job->f->layout.length,
-                       w->slot->g);
+    if (!w->steps->elastic && fabs(weight - 1) > 0)
+        tally_vector_scale((tally_real)weight, w->slot->g, job->f->layout.length,
+                           w->slot->g);
 }
 
 /* The gradients of a turn, each followed by a step of this worker's own. */

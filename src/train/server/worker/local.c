@@ -2,7 +2,19 @@
 
 #include "train/server/worker/local.h"
 
+#include "data/shards.h"
 #include "kernels/vector/ranges.h"
+#include "train/common/batch.h"
+
+double tally_local_weight(const server_job *job, int rank)
+{
+    const batch_weighting *w = job->learner->weighting;
+    const int shard = rank - (job->comm->size - job->workers);
+
+    if (!w || !w->weighs_shards || !w->mix_weighs_shards) return 1;
+    return (double)job->sampler->shards->count[shard] * job->workers /
+           (double)job->sampler->train_count;
+}
 
 tally_status tally_local_place(tally_local *l, const tally_step *t,
                                const tally_real **at)

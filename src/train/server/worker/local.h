@@ -45,6 +45,10 @@ static inline bool tally_reply_pulls(const server_job *job, uint64_t number)
            local->pulls(job->consistency_options, number);
 }
 
+/* The weight of the updates of the worker on that rank: the size of its shard over the mean size.
+ * An adaptive optimizer would cancel a weight on the gradients. */
+double tally_local_weight(const server_job *job, int rank);
+
 /* ---- elastic averaging: easgd.c ---- */
 
 /* The options of a member begin with these. */
