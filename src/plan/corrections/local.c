@@ -5,8 +5,20 @@
 
 #include <math.h>
 
+/* The ranks simulate the clients of a round in turns. */
+static double federated_round_steps(const recipe *r)
+{
+    const double clients =
+        round(recipe_number(r, "mix.clients") * recipe_number(r, "mix.share"));
+
+    return recipe_number(r, "mix.every") * fmax(ceil(clients / r->workers), 1);
+}
+
 batch_correction local_correct_batch(const recipe *r)
 {
+    if (r->has[CAP_federated_rounds])
+        return (batch_correction){1, "federated learning needs enough rounds",
+                                  NEEDED_ROUNDS * federated_round_steps(r), true};
     if (!r->has[CAP_averaged_rounds]) return (batch_correction){1};
     return (batch_correction){1, "a short run needs enough rounds of local steps",
                               MIN_LOCAL_STEPS};

@@ -3,6 +3,7 @@
 #include "kernels/vector/elementary.h"
 #include "plan/recipe/recipe.h"
 #include "train/server/consistency/consistency.h"
+#include "train/server/store/store.h"
 
 #include <math.h>
 
@@ -69,6 +70,11 @@ static void adapt_to_staleness(recipe *r)
     if (pushes < 2) return;
     recipe_scale_rate(r, 1 / (r->has[CAP_pretrained_weights] ? sqrt(pushes) : pushes),
                       "stale gradients");
+    if (recipe_uses(r, "trainer.damp"))
+        recipe_scale_rate(r,
+                          1 / tally_staleness_factor(plan_choice(r, "trainer")->keys,
+                                                     (uint64_t)pushes - 1),
+                          "the server's own damping of them");
     if (r->learns_attention || r->has[CAP_pretrained_weights])
         recipe_set_momentum(r, 0, "no momentum, since gradients are stale");
     else
@@ -155,6 +161,9 @@ static void adapt_to_consistency(recipe *r)
         adapt_to_lookahead(r);
     else if (r->has[CAP_predicted_rounds])
         adapt_to_predicted_rounds(r);
+    else if (r->has[CAP_assumes_sgd])
+        recipe_scale_rate(r, 1 - recipe_number(r, "consistency.momentum"),
+                          "the workers' momentum");
     else if (r->workers < 2)
         return;
     else if (r->has[CAP_asynchronous_rounds])

@@ -29,11 +29,14 @@ static bool keys_suit(const settings *s, const char *option, const char *member)
 /* ---- training with an optimizer ---- */
 
 /* The plain SGD of a parameter server or a compressor stands for the default optimizer without its
- * momentum. */
+ * momentum.  Federated learning keeps its own, except on a table, whose regularization needs AdamW. */
 bool plan_has_general_optimizer(const recipe *r)
 {
     const tally_choice *optimizer = plan_choice(r, "rule");
 
+    if (optimizer->implied_by == plan_choice(r, "mix"))
+        return r->has[CAP_federated_rounds] && r->has[CAP_tabular] &&
+               !plan_is_given(r->settings, "rate");
     if (optimizer->strategy)
         return tally_provides(optimizer->member, NULL, "plain_sgd");
     return !optimizer->implied_by || optimizer->is_fallback ||
@@ -74,8 +77,6 @@ static const char *why_fixed(const recipe *r, bool is_replaceable, bool is_sgd,
 
     if (gives_rate && (plan_is_given(s, "rule") || (is_sgd && !is_replaceable)))
         return "both --optimizer and --lr are given";
-    if (r->has[CAP_assumes_sgd] && r->has[CAP_gradient_steps])
-        return "this method is designed for plain SGD";
     if (changes_update(r)) return "the recipe has no rules for this method";
     if (!r->has[CAP_derived_rate]) return "the recipe has no rules for this optimizer";
     s->depends_on_rate = is_sgd && gives_rate && s->resolved->rate >= MIN_SGD_RATE;
@@ -102,7 +103,8 @@ static void choose_for_optimizer(recipe *r, bool rate_is_for_sgd)
 
     const tally_choice *model = plan_choice(r, "model");
     const bool is_named = plan_is_given(s, "rule");
-    const bool is_general = !is_named && plan_has_general_optimizer(r);
+    const bool is_general =
+        !is_named && !r->has[CAP_assumes_sgd] && plan_has_general_optimizer(r);
     const bool is_replaceable = is_general && keys_suit(s, "rule", adamw);
     const bool is_standard = is_standard_method(r);
     const bool has_model_optimizer = is_replaceable && is_standard &&

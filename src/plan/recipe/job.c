@@ -30,15 +30,14 @@ bool trains_model_on_data(const recipe *r)
 
 bool changes_update(const recipe *r)
 {
-    return recipe_uses(
-        r,
-        "estimator prox batch_schedule rate_scaling trainer.damp trainer.compensate");
+    return recipe_uses(r, "estimator prox batch_schedule rate_scaling");
 }
 
 bool is_standard_method(const recipe *r)
 {
     return !changes_update(r) && !r->has[CAP_sgd_defaults] &&
-           !r->has[CAP_momentum_correction];
+           !r->has[CAP_momentum_correction] &&
+           !recipe_uses(r, "trainer.damp trainer.compensate");
 }
 
 bool plan_chooses_messages(const recipe *r)

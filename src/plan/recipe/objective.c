@@ -11,7 +11,6 @@ static bool has_rules(const recipe *r)
     const settings *s = r->settings;
 
     return r->has[CAP_own_objective] && !changes_update(r) &&
-           !r->has[CAP_assumes_sgd] &&
            (s->resolved->recipe == RECIPE_DERIVED ||
             (s->resolved->recipe == RECIPE_AUTO &&
              !(plan_is_given(s, "rule") && plan_is_given(s, "rate"))));

@@ -132,7 +132,7 @@ def warnings():
                          ("needs more steps", "--compression grid:low=-1,high=1"),
                          ("needs more steps", "--compression ternary:clip=2.5"),
                          ("needs more steps", f"{SERVER} --compression two_bit"),
-                         ("no learning rate", "--mix federated"),
+                         ("no learning rate", "--mix outer --prox soft"),
                          ("worker momentum", "--aggregate median --optimizer adamw"),
                          ("worker momentum", "--aggregate krum:f=0 --optimizer momentum --lr 0.1"),
                          ("its own classes", f"{norm} --batch-norm local"),

@@ -19,11 +19,11 @@ OPTIMIZERS = ["adamw", "adam", "signum", "muon"]
 # Each of these has four workers.
 LARGE_BATCHES = ["--compression bf16 --comm sim:ranks=4", "--aggregate median --comm sim:ranks=4",
                  "--trainer server --comm sim:ranks=4",
-                 *(f"{flags} --comm sim:ranks=4" for flags in ("--strategy powersgd", "--compression sign", "--mix gossip", "--mix federated")),
+                 *(f"{flags} --comm sim:ranks=4" for flags in ("--strategy powersgd", "--compression sign", "--mix gossip")),
                  *(f"{SERVER} {flags} --comm sim:ranks=5"
                    for flags in ("--compression qsgd:norm=inf", "--consistency bsp", "--aggregate median"))]
 MANY_STEPS = [f"{flags} --comm sim:ranks=4" for flags in (
-    "--strategy diloco", "--strategy sparseloco", "--compression topk", "--trainer hogwild --comm.node 4",
+    "--strategy diloco", "--strategy sparseloco", "--compression topk", "--mix federated", "--trainer hogwild --comm.node 4",
     *(f"{SERVER} --consistency {name}" for name in ("ssp", "local_sgd", "local_sgd:form=predicted", "downpour")))]
 
 
@@ -58,6 +58,19 @@ class Methods(unittest.TestCase):
                     self.assertEqual(options.get(name), exact.get(name), (command, method, name))
             for method in MANY_STEPS:
                 self.derived(f"{command} {method}")
+
+    def test_methods_of_plain_sgd_learn_at_their_defaults(self):
+        for method, accuracy in [("--mix federated", 0.9), ("--mix federated:clients=40,share=0.2 --shards dirichlet", 0.88),
+                                 ("--trainer server --consistency eamsgd", 0.9), ("--trainer server --trainer.damp inverse", 0.9),
+                                 ("--trainer server --trainer.compensate constant", 0.9)]:
+            job = f"--data digits --model.hidden 64 --comm sim:ranks=4 {method}"
+            self.derived(job)
+            self.assertGreater(train(job)["test_accuracy"], accuracy, method)
+
+    def test_federated_learning_has_adamw_only_on_a_table_without_a_rate(self):
+        table = "--data table.csv --label kind"
+        for flags, optimizer in (MLP, "sgd"), (table, "adamw"), (f"{table} --lr 0.05", "sgd"), (f"{table} --recipe manual", "sgd"):
+            self.assertRegex(plan(f"{flags} --mix federated --comm sim:ranks=4")["rule"], f"^{optimizer}:", flags)
 
     def test_dedicated_servers_keep_the_clipping_of_a_long_run(self):
         done = dry_run(f"{GPT} --steps 300000 --trainer server:servers=3 --comm sim:ranks=8")

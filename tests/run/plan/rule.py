@@ -98,7 +98,7 @@ class Rule(unittest.TestCase):
 
     def test_exceptions_say_so(self):
         for flags in "--optimizer adamw --lr 0.02", "--lr 0.041", "--optimizer lbfgs", "--optimizer.beta 0.8 --lr 0.001", \
-                "--mix federated", "--trainer admm":
+                "--mix federated --lr 0.05", "--trainer admm":
             done = dry_run(f"{MLP} {flags}")
             self.assertEqual(done.stderr.count("--recipe derived"), 1, flags)
             self.assertEqual(dict(options_of(done), recipe="manual"), plan(f"{MLP} {flags} --recipe manual"))

@@ -492,7 +492,7 @@ tally_status mix_cost_federated(const void *chosen, const cost_job *job,
 
 static const char declaration[] =
     "rule=sgd\n"
-    "provides federated_rounds coupled_state sgd_defaults assumes_sgd\n"
+    "provides federated_rounds coupled_state sgd_defaults\n"
     "if method=fedprox uses pull\n"
     "if !owned_samples ignores .passes: without --shards";
 
