@@ -12,7 +12,6 @@
 #include "kernels/random/random.h"
 
 #include <math.h>
-#include <stdlib.h>
 
 static uint64_t place_of(const mix_clients *c, uint64_t round, uint64_t client)
 {
@@ -122,17 +121,11 @@ double mix_clients_growth(mix_clients *c, uint64_t round, uint64_t length)
     return whole > 0 ? scale_of(c, round, length) / whole : 0;
 }
 
-tally_status mix_clients_open(mix_clients *c)
+tally_status mix_clients_open(mix_clients *c, tally_arena *arena)
 {
     for (uint64_t client = 0; client < c->count; client++)
         c->all_rows += (double)rows_of(c, client);
-    c->roster = calloc(turns(c), sizeof *c->roster);
-    return c->roster ? TALLY_OK
-                     : TALLY_FAIL(MEMORY, "no memory for the turns of %llu clients",
-                                  (unsigned long long)c->some);
-}
-
-void mix_clients_close(mix_clients *c)
-{
-    free(c->roster);
+    c->roster = tally_arena_allocate(arena, turns(c), sizeof *c->roster);
+    return tally_arena_check(arena, "the turns of %llu clients",
+                             (unsigned long long)c->some);
 }

@@ -6,6 +6,8 @@
 #include "tally/mix.h"
 #include "tally/source.h"
 
+#include "base/allocation.h"
+
 /* Ranks are clients themselves; or they are `hosted`, and ranks work for one after the other. */
 typedef struct mix_clients {
     uint64_t count, some; /* of them; that a round draws */
@@ -20,13 +22,12 @@ typedef struct mix_clients {
     uint64_t round, length; /* length 0: of none yet */
     double rows, work;
     int64_t now;     /* the current client of this rank, or -1 */
-    int64_t *roster; /* owned: this rank's client in each turn, or -1 */
+    int64_t *roster; /* this rank's client in each turn, or -1 */
     double all_rows; /* of all clients */
 } mix_clients;
 
 /* All but the last five members are set.  Local, as are the others. */
-tally_status mix_clients_open(mix_clients *c);
-void mix_clients_close(mix_clients *c);
+tally_status mix_clients_open(mix_clients *c, tally_arena *arena);
 
 /* Steps of a whole round: a turn for each client that a rank works for. */
 uint64_t mix_clients_round(const mix_clients *c);

@@ -47,7 +47,6 @@
 #include "train/other/local/rounds.h"
 
 #include <math.h>
-#include <stdlib.h>
 #include <string.h>
 
 typedef struct federated {
@@ -263,7 +262,7 @@ static double bank(tally_mix *m, double share, bool ends, tally_real *w)
     for (size_t i = 0; i < n; i++)
         banked[i] += (tally_real)share * v[i];
     banked[n] += (tally_real)share;
-    state_copy_restore(&p->rounds.fresh, &m->terms.learner->rule->state);
+    mix_restore_state(p->rounds.fresh, &m->terms.learner->rule->state);
     memcpy(w, p->start, n * sizeof *w);
     if (!ends) return 0;
     double all = (double)banked[n];
@@ -332,18 +331,18 @@ static tally_status preview(tally_mix *m, uint64_t step, tally_real *w)
                                   attack,
                                   x->state,
                                   x->aggregator.state};
-    state_copy copies[sizeof states / sizeof *states] = {{0}};
     const size_t count = sizeof states / sizeof *states;
-    tally_status status = TALLY_OK;
+    void **copies[sizeof states / sizeof *states];
+    TALLY_SCOPED_ARENA arena = {0};
 
-    for (size_t i = 0; i < count && !status; i++)
-        status = state_copy_open(&copies[i], &states[i]);
-    status = tally_agree(m->comm, status);
-    if (!status) status = cut_round(m, step, w);
-    for (size_t i = 0; i < count; i++) {
-        state_copy_restore(&copies[i], &states[i]);
-        state_copy_close(&copies[i]);
-    }
+    for (size_t i = 0; i < count; i++)
+        copies[i] = mix_copy_state(&arena, &states[i]);
+    TALLY_TRY(tally_agree(m->comm,
+                          tally_arena_check(&arena, "a copy of the optimizer state")));
+    const tally_status status = cut_round(m, step, w);
+
+    for (size_t i = 0; i < count; i++)
+        mix_restore_state(copies[i], &states[i]);
     ((parts *)m->inner)->start = NULL;
     return status;
 }
@@ -375,8 +374,7 @@ static tally_status mix(tally_mix *m, uint64_t step, tally_real *w)
 
 static uint64_t count_rounds(const tally_mix *m)
 {
-    return (uint64_t) * (const double *)m->state.at[ROUNDS] +
-           ((const parts *)m->inner)->previewed;
+    return mix_rounds_count(m) + ((const parts *)m->inner)->previewed;
 }
 
 /* ---- open and close ---- */
@@ -396,7 +394,7 @@ static tally_status open_controls(tally_mix *m, parts *p)
                           TALLY_SUM_AUTO, length);
 }
 
-static tally_status open_hosted(tally_mix *m, parts *p)
+static tally_status open_hosted(tally_mix *m)
 {
     const federated *o = m->options;
     const tally_sampler *s = m->terms.sampler;
@@ -412,7 +410,7 @@ static tally_status open_hosted(tally_mix *m, parts *p)
                     "move between ranks; use one rank, or one rank per client and "
                     "clients=0");
     TALLY_TRY(tally_state_resize(&m->state, BANKED, m->layout->length + 1));
-    return state_copy_open(&p->rounds.fresh, &m->terms.learner->rule->state);
+    return mix_rounds_keep_fresh(m);
 }
 
 static tally_status open_clients(tally_mix *m, parts *p)
@@ -431,18 +429,18 @@ static tally_status open_clients(tally_mix *m, parts *p)
                       .ranks = m->comm->size,
                       .seed = m->terms.seed,
                       .sampler = m->terms.sampler};
-    if (o->clients) TALLY_TRY(open_hosted(m, p));
-    return mix_clients_open(&p->clients);
+    if (o->clients) TALLY_TRY(open_hosted(m));
+    return mix_clients_open(&p->clients, &p->rounds.memory);
 }
 
 static tally_status open(tally_mix *m)
 {
     const federated *o = m->options;
-    parts *p = m->inner = calloc(1, sizeof *p);
 
-    if (!p) return TALLY_FAIL(MEMORY, "no memory for the rounds of a mix");
-    TALLY_TRY(mix_rounds_open(&p->rounds, m, m->state.at[COMMON], NULL,
+    TALLY_TRY(mix_rounds_open(m, sizeof(parts), m->state.at[COMMON], NULL,
                               m->state.at[ROUNDS], o->rate));
+    parts *p = m->inner;
+
     learner_peers_open(&p->peers, m->comm);
     m->terms.learner->buffers.weight = m->state.at[FINAL_SHARE];
     TALLY_TRY(open_clients(m, p));
@@ -453,9 +451,7 @@ static void close(tally_mix *m)
 {
     parts *p = m->inner;
 
-    if (!p) return;
-    learner_peers_close(&p->peers);
-    mix_clients_close(&p->clients);
+    if (p) learner_peers_close(&p->peers);
     mix_rounds_close(m);
 }
 

@@ -9,25 +9,24 @@
 
 #include "base/scalar.h"
 
-#include <stdlib.h>
-
 enum { ALIGNMENT = 64 }; /* of buckets, in weights */
 
-tally_status mix_fragments_plan(tally_exchange *x, size_t length, size_t count,
-                                tally_span **plan)
+tally_status mix_fragments_plan(mix_rounds *r, size_t count)
 {
+    tally_exchange *x = r->sync.exchange;
+    const size_t length = r->common.f->layout.length;
     const size_t units = tally_divide_up(length, ALIGNMENT);
     const size_t buckets = tally_min(tally_round_up(x->plan_count, count), units);
+    tally_span *plan = tally_arena_allocate(&r->memory, buckets + 1, sizeof *plan);
 
-    *plan = calloc(buckets + 1, sizeof **plan);
-    if (!*plan) return TALLY_FAIL(MEMORY, "no memory for %zu buckets", buckets);
+    TALLY_TRY(tally_arena_check(&r->memory, "%zu buckets", buckets));
     for (size_t k = 0, first = 0; k < buckets; k++) {
         const size_t end = tally_min(units * (k + 1) / buckets * ALIGNMENT, length);
 
-        (*plan)[k] = (tally_span){first, end - first};
+        plan[k] = (tally_span){first, end - first};
         first = end;
     }
-    x->plan = *plan;
+    x->plan = plan;
     x->plan_count = buckets;
     return TALLY_OK;
 }

@@ -12,10 +12,9 @@ typedef struct mix_fragment {
     size_t index, count;
 } mix_fragment;
 
-/* Replaces the plan of x, which is not open yet, by one that has buckets of equal size, and as
- * many for each of `count` fragments.  *plan is the caller's to free. */
-tally_status mix_fragments_plan(tally_exchange *x, size_t length, size_t count,
-                                tally_span **plan);
+/* Replaces the plan of the exchange, which is not open yet, by one that has buckets of equal size, and as
+ * many for each of `count` fragments. */
+tally_status mix_fragments_plan(mix_rounds *r, size_t count);
 
 /* The fragment's buckets, last first: for (size_t k = 0; mix_fragment_next(f, &k, &s);) */
 bool mix_fragment_next(mix_fragment f, size_t *visited, tally_span *s);

@@ -38,7 +38,6 @@
 #include "train/other/local/mix.h"
 #include "train/other/local/rounds.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 typedef struct outer {
@@ -154,7 +153,7 @@ static tally_status settle_state(tally_mix *m)
     mix_rounds *r = m->inner;
     const tally_real scale = (tally_real)mix_inverse_share(m);
 
-    state_copy_restore(&r->fresh, inner); /* nothing, unless it was opened */
+    mix_restore_state(r->fresh, inner); /* nothing, unless it was kept */
     for (size_t k = 0; what == AVERAGE && k < inner->count; k++) {
         tally_real *v = inner->at[k];
         size_t n = m->layout->length;
@@ -238,11 +237,6 @@ static tally_status mix(tally_mix *m, uint64_t step, tally_real *w)
     return settle_state(m);
 }
 
-static uint64_t count_rounds(const tally_mix *m)
-{
-    return (uint64_t)*number(m, ROUNDS);
-}
-
 /* ---- opening ---- */
 
 static tally_status open(tally_mix *m)
@@ -250,22 +244,20 @@ static tally_status open(tally_mix *m)
     const tally_learner *inner = m->terms.learner;
     size_t length = m->layout->length;
     const outer *o = m->options;
-    mix_rounds *r = m->inner = calloc(1, sizeof *r);
 
-    if (!r) return TALLY_FAIL(MEMORY, "no memory for the rounds of a mix");
     if (o->delay) {
         TALLY_TRY(tally_state_resize(&m->state, START, length));
         TALLY_TRY(tally_state_resize(&m->state, PULLED, length));
         TALLY_TRY(tally_state_resize(&m->state, AGREED, length));
         memcpy(m->state.at[START], inner->w, length * sizeof *inner->w);
     }
-    TALLY_TRY(mix_rounds_open(r, m, m->state.at[COMMON],
+    TALLY_TRY(mix_rounds_open(m, sizeof(mix_rounds), m->state.at[COMMON],
                               o->delay ? m->state.at[AGREED] : NULL, number(m, ROUNDS),
                               o->rate));
-    if (o->state == RESET) return state_copy_open(&r->fresh, &inner->rule->state);
+    if (o->state == RESET) return mix_rounds_keep_fresh(m);
     if (o->state != AVERAGE) return TALLY_OK;
-    return tally_sum_open(&r->sum, m->comm, TALLY_MIX, MIX_NUMBER, TALLY_SUM_AUTO,
-                          length);
+    return tally_sum_open(&((mix_rounds *)m->inner)->sum, m->comm, TALLY_MIX,
+                          MIX_NUMBER, TALLY_SUM_AUTO, length);
 }
 
 /* The ranks' shares of the current round must add up to 1. */
@@ -327,5 +319,5 @@ const tally_mix_ops tally_mix_outer = {
     .apart = true,
     .meets = meets,
     .pause = receive,
-    .rounds = count_rounds,
+    .rounds = mix_rounds_count,
 };

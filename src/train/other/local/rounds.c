@@ -42,17 +42,17 @@ static tally_status propose(void *context, tally_span bucket, tally_view *v)
     return tally_learner_propose(&r->common, &r->sent, bucket, v);
 }
 
-tally_status mix_rounds_open(mix_rounds *r, tally_mix *m, tally_real *x, tally_real *v,
+tally_status mix_rounds_open(tally_mix *m, size_t size, tally_real *x, tally_real *v,
                              double *count, double rate)
 {
     const tally_learner *inner = m->terms.learner;
+    mix_rounds *r = m->inner = calloc(1, size);
 
+    if (!r) return TALLY_FAIL(MEMORY, "no memory for the rounds of a mix");
     memcpy(x, inner->w, m->layout->length * sizeof *x);
     r->common = (tally_learner){.rule = &m->outer, .f = inner->f, .w = x};
-    r->owns_v = !v;
-    r->v = v ? v : tally_allocate(m->layout->length, sizeof *v);
-    if (!r->v)
-        return TALLY_FAIL(MEMORY, "no memory for %zu differences", m->layout->length);
+    r->v = v ? v : tally_arena_allocate(&r->memory, m->layout->length, sizeof *v);
+    TALLY_TRY(tally_arena_check(&r->memory, "%zu differences", m->layout->length));
     r->sync = (gradient_sync){.exchange = m->terms.exchange,
                               .buffer = r->v,
                               .produce = propose,
@@ -71,11 +71,42 @@ void mix_rounds_close(tally_mix *m)
 
     if (!r) return;
     tally_sum_close(&r->sum);
-    state_copy_close(&r->fresh);
     tally_rule_close(&m->outer);
-    if (r->owns_v) free(r->v);
+    tally_arena_free(&r->memory);
     free(r->common.room);
     free(r);
+}
+
+uint64_t mix_rounds_count(const tally_mix *m)
+{
+    const mix_rounds *r = m->inner;
+
+    return (uint64_t)*r->count;
+}
+
+void **mix_copy_state(tally_arena *arena, const tally_state *s)
+{
+    void **copy = tally_arena_allocate(arena, s->count + 1, sizeof *copy);
+
+    for (size_t k = 0; copy && k < s->count; k++) {
+        copy[k] = tally_arena_allocate(arena, s->bytes[k], 1);
+        if (copy[k] && s->bytes[k]) memcpy(copy[k], s->at[k], s->bytes[k]);
+    }
+    return copy;
+}
+
+void mix_restore_state(void *const *copy, const tally_state *s)
+{
+    for (size_t k = 0; copy && k < s->count; k++)
+        if (s->bytes[k]) memcpy(s->at[k], copy[k], s->bytes[k]);
+}
+
+tally_status mix_rounds_keep_fresh(tally_mix *m)
+{
+    mix_rounds *r = m->inner;
+
+    r->fresh = mix_copy_state(&r->memory, &m->terms.learner->rule->state);
+    return tally_arena_check(&r->memory, "a copy of the optimizer state");
 }
 
 /* later: 1 for the round that comes, 0 for the one that was sent. */

@@ -6,9 +6,9 @@
 #include "tally/exchange.h"
 #include "tally/mix.h"
 
+#include "base/allocation.h"
 #include "parallel/buckets/gradient_sync.h"
 #include "train/common/learner/learner.h"
-#include "train/other/local/state_copy.h"
 
 /* A clause for a mix whose last round bypasses the outer optimizer. */
 #define MIX_NEEDS_PLAIN_MEAN                                                           \
@@ -18,25 +18,33 @@
 typedef struct mix_rounds {
     tally_learner common; /* its weights are x; a round is its pseudo-gradient */
     gradient_sync sync;
-    tally_step sent; /* the round that was sent last */
-    tally_real *v;   /* this rank's update, then the exchanged one */
-    double *count;   /* of rounds sent: state of the mix */
-    double rate;     /* of the outer optimizer */
-    int members;     /* the ranks or groups that have an update of their own */
-    bool owns_v;
-    /* Opened by a mix that needs them, and closed with the rest. */
-    tally_sum sum;    /* of a vector beside the update */
-    state_copy fresh; /* the first state of the inner optimizer */
+    tally_step sent;    /* the round that was sent last */
+    tally_real *v;      /* this rank's update, then the exchanged one */
+    double *count;      /* of rounds sent: state of the mix */
+    double rate;        /* of the outer optimizer */
+    int members;        /* the ranks or groups that have an update of their own */
+    tally_arena memory; /* also of the mix */
+    /* Set by a mix that needs them. */
+    tally_sum sum; /* of a vector beside the update */
+    void **fresh;  /* a copy of the first state of the inner optimizer */
 } mix_rounds;
 
-/* Opens m->outer; r is zeroed.  x <- the learner's weights, and is the common weights from now
- * on.  rate NAN: a default for that optimizer.  x, v and count are borrowed; v NULL: it is
- * allocated. */
-tally_status mix_rounds_open(mix_rounds *r, tally_mix *m, tally_real *x, tally_real *v,
+/* Opens m->outer, and m->inner with `size` zeroed bytes that begin with the rounds.  x <- the learner's
+ * weights, and is the common weights from now on.  rate NAN: a default for that optimizer.  x, v and count
+ * are borrowed; v NULL: it is allocated. */
+tally_status mix_rounds_open(tally_mix *m, size_t size, tally_real *x, tally_real *v,
                              double *count, double rate);
 
-/* The close of a mix whose `inner` is from calloc, and begins with its rounds. */
+/* Callbacks of such a mix. */
 void mix_rounds_close(tally_mix *m);
+uint64_t mix_rounds_count(const tally_mix *m);
+
+/* A copy of each slot of s, in the arena.  Restoring from NULL does nothing. */
+void **mix_copy_state(tally_arena *arena, const tally_state *s);
+void mix_restore_state(void *const *copy, const tally_state *s);
+
+/* Sets r->fresh. */
+tally_status mix_rounds_keep_fresh(tally_mix *m);
 
 /* *x <- where ranks begin a round. */
 tally_status mix_rounds_place(mix_rounds *r, const tally_real **x);

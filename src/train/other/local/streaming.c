@@ -36,7 +36,6 @@
 #include "train/other/local/mix.h"
 
 #include <math.h>
-#include <stdlib.h>
 #include <string.h>
 
 typedef struct streaming {
@@ -98,7 +97,6 @@ typedef struct fragment_state {
 /* m->inner. */
 typedef struct stream {
     mix_rounds rounds;
-    tally_span *plan; /* owned; NULL: the run's buckets are used */
     bool in_flight[MAX_FRAGMENTS];
     bool started; /* this process has taken a step */
 } stream;
@@ -116,11 +114,6 @@ static mix_fragment fragment(const tally_mix *m, size_t p)
 static fragment_state *state_of(const tally_mix *m, size_t p)
 {
     return (fragment_state *)m->state.at[FRAGMENTS] + p;
-}
-
-static uint64_t count_rounds(const tally_mix *m)
-{
-    return (uint64_t) * (const double *)m->state.at[ROUNDS];
 }
 
 /* ---- y_r ---- */
@@ -155,7 +148,7 @@ static tally_status send(tally_mix *m, size_t p, const tally_real *w)
     stream *s = m->inner;
     fragment_state *f = state_of(m, p);
     const double share = f->all > 0 ? (double)f->mine / (double)f->all : 0;
-    const uint64_t round = count_rounds(m) + 1;
+    const uint64_t round = mix_rounds_count(m) + 1;
     tally_real *v = s->rounds.v, *sent = m->state.at[SENT];
     tally_span b;
     anchor y;
@@ -352,9 +345,7 @@ static tally_status open(tally_mix *m)
 {
     const streaming *o = m->options;
     const size_t length = m->layout->length;
-    stream *s = m->inner = calloc(1, sizeof *s);
 
-    if (!s) return TALLY_FAIL(MEMORY, "no memory for the rounds of a mix");
     TALLY_TRY(check_overlap(o));
     TALLY_TRY(tally_state_resize(&m->state, FRAGMENTS,
                                  fragment_count(m) *
@@ -362,20 +353,11 @@ static tally_status open(tally_mix *m)
     if (o->overlap) TALLY_TRY(tally_state_resize(&m->state, AGREED, length));
     if (o->overlap && o->merge == CARRY)
         TALLY_TRY(tally_state_resize(&m->state, SENT, length));
-    if (o->fragments > 1)
-        TALLY_TRY(
-            mix_fragments_plan(m->terms.exchange, length, fragment_count(m), &s->plan));
-    return mix_rounds_open(&s->rounds, m, m->state.at[COMMON],
-                           o->overlap ? m->state.at[AGREED] : NULL, m->state.at[ROUNDS],
-                           o->rate);
-}
-
-static void close(tally_mix *m)
-{
-    stream *s = m->inner;
-
-    if (s) free(s->plan);
-    mix_rounds_close(m);
+    TALLY_TRY(mix_rounds_open(m, sizeof(stream), m->state.at[COMMON],
+                              o->overlap ? m->state.at[AGREED] : NULL,
+                              m->state.at[ROUNDS], o->rate));
+    return o->fragments > 1 ? mix_fragments_plan(m->inner, fragment_count(m))
+                            : TALLY_OK;
 }
 
 /* The ranks' shares of each fragment must add up to 1. */
@@ -422,10 +404,10 @@ const tally_mix_ops tally_mix_streaming = {
     .open = open,
     .mix = mix,
     .differs = differs,
-    .close = close,
+    .close = mix_rounds_close,
     .apart = true,
     .meets = meets,
     .pause = receive_all,
-    .rounds = count_rounds,
+    .rounds = mix_rounds_count,
     .common = common,
 };
