@@ -24,14 +24,7 @@ typedef struct tally_pretrained_config {
 tally_status tally_pretrained_config_parse(tally_pretrained_config *c, const char *path,
                                            const char *text, size_t n);
 
-/* Takes the preprocessing of images from a preprocessor_config.json; fails likewise. */
-tally_status tally_pretrained_config_add_processor(tally_pretrained_config *c,
-                                                   const char *path, const char *text,
-                                                   size_t n);
-
-/* Adds the end-of-sequence tokens of a generation_config.json.  Returns TALLY_FORMAT. */
-tally_status tally_pretrained_config_add_generation(tally_pretrained_config *c,
-                                                    const char *path, const char *text,
-                                                    size_t n);
+/* Parses the config.json of a folder, and its preprocessor_config.json or generation_config.json. */
+tally_status tally_pretrained_config_read(tally_pretrained_config *c, const char *dir);
 
 #endif

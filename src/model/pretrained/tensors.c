@@ -5,6 +5,7 @@
 
 #include "base/allocation.h"
 #include "base/text.h"
+#include "data/io/file_name.h"
 #include "graph/op/frozen.h"
 #include "model/layer/init.h"
 #include "model/pretrained/pretrained.h"
@@ -89,16 +90,9 @@ tally_pretrained_tensor tally_pretrained_tied_head(const tally_pretrained *p)
 /* RoPE frequencies, causal masks, indices and counters. */
 static bool is_constant(const char *name)
 {
-    static const char *const endings[] = {
-        "rotary_emb.inv_freq", ".attn.bias",      ".attention.bias",     ".masked_bias",
-        ".position_ids",       ".token_type_ids", ".num_batches_tracked"};
-    const size_t n = strlen(name);
-
-    for (size_t i = 0; i < sizeof endings / sizeof *endings; i++)
-        if (n >= strlen(endings[i]) &&
-            strcmp(name + n - strlen(endings[i]), endings[i]) == 0)
-            return true;
-    return false;
+    return tally_name_ends_in(name,
+                              ".inv_freq .attn.bias .attention.bias .masked_bias "
+                              ".position_ids .token_type_ids .num_batches_tracked");
 }
 
 /* Whether a tensor of a classifier's files is outside the modules of its backbone, as the head for
@@ -177,15 +171,17 @@ static bool starts_new(const tally_pretrained *p, size_t i, const tally_array *a
     return !a || i + TALLY_OUTPUT_TENSORS >= p->count;
 }
 
-/* used[i]: array i of the files has been accounted for. */
-static tally_status bind_all(tally_pretrained *p, bool *used)
+tally_status tally_pretrained_bind(tally_pretrained *p)
 {
+    /* used[i]: array i of the files has been accounted for. */
+    TALLY_SCOPED bool *used = tally_allocate(p->files.count + 1, sizeof *used);
     const bool is_tied = p->config.decoder.tied;
     const tally_pretrained_tensor tied =
         is_tied ? tally_pretrained_tied_head(p) : p->tensors[0];
     const tally_array *head = is_tied ? find_array(p, &tied) : NULL;
     names missing = {0}, surplus = {0};
 
+    if (!used) return TALLY_FAIL(MEMORY, "no memory for the tensors of %s", p->dir);
     if (head) used[head - p->files.arrays] = true;
     for (size_t i = 0; i < p->count; i++) {
         const tally_array *a = find_array(p, &p->tensors[i]);
@@ -219,14 +215,6 @@ static tally_status bind_all(tally_pretrained *p, bool *used)
                           p->dir, surplus.count, tally_text_plural(surplus.count),
                           p->config.architecture->model_type, surplus.text);
     return TALLY_OK;
-}
-
-tally_status tally_pretrained_bind(tally_pretrained *p)
-{
-    TALLY_SCOPED bool *used = tally_allocate(p->files.count + 1, sizeof *used);
-
-    if (!used) return TALLY_FAIL(MEMORY, "no memory for the tensors of %s", p->dir);
-    return bind_all(p, used);
 }
 
 void tally_pretrained_close(tally_pretrained *p)
