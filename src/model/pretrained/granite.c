@@ -18,7 +18,7 @@ static void read_config(tally_keys *r, tally_decoder *d)
 
 static tally_gguf_model gguf(const tally_decoder *d)
 {
-    tally_gguf_model g = tally_architecture_llama.gguf(d);
+    tally_gguf_model g = tally_llama_gguf(d);
 
     g.architecture = "granite";
     g.keys[0] =

@@ -86,7 +86,7 @@ static json_t *write_config(const tally_decoder *d)
     return fits ? tally_llama_write(d) : NULL;
 }
 
-static tally_gguf_model gguf(const tally_decoder *d)
+tally_gguf_model tally_llama_gguf(const tally_decoder *d)
 {
     (void)d;
     return (tally_gguf_model){"llama", .rotates_neighbors = true,
@@ -101,5 +101,5 @@ const tally_architecture tally_architecture_llama = {
     .has_fixed_hash = true,
     .read_config = read_config,
     .write_config = write_config,
-    .gguf = gguf,
+    .gguf = tally_llama_gguf,
 };

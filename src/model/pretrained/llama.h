@@ -28,4 +28,6 @@ bool tally_is_like_llama(const tally_decoder *d);
 /* Its keys as transformers 4 has them; version 5 reads them too. */
 json_t *tally_llama_write(const tally_decoder *d);
 
+tally_gguf_model tally_llama_gguf(const tally_decoder *d);
+
 #endif

@@ -22,11 +22,6 @@ static json_t *write_config(const tally_decoder *d)
     return fits ? tally_llama_write(d) : NULL;
 }
 
-static tally_gguf_model gguf(const tally_decoder *d)
-{
-    return tally_architecture_llama.gguf(d);
-}
-
 const tally_architecture tally_architecture_mistral = {
     .model_type = "mistral",
     .class_name = "MistralForCausalLM",
@@ -35,5 +30,5 @@ const tally_architecture tally_architecture_mistral = {
     .has_fixed_hash = true,
     .read_config = read_config,
     .write_config = write_config,
-    .gguf = gguf,
+    .gguf = tally_llama_gguf,
 };

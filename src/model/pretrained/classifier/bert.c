@@ -7,8 +7,7 @@
 
 #include "model/pretrained/classifier/settings.h"
 
-static const tally_encoder_modules block = {
-    .blocks = "bert.encoder.layer",
+const tally_encoder_modules tally_bert_block = {
     .attention =
         "attention.self.query attention.self.key attention.self.value attention.output.dense",
     .attention_norm = "attention.output.LayerNorm",
@@ -26,7 +25,7 @@ static void build(tally_builder *k)
 {
     tally_build_embeddings(k, "bert.embeddings.",
                            "word_embeddings position_embeddings token_type_embeddings");
-    tally_build_encoder(k, &block);
+    tally_build_encoder(k, "bert.encoder.layer", &tally_bert_block);
     tally_build_in(k, TALLY_IN_HEAD, "%s", "");
     tally_build(k, "bert.pooler.dense", "linear:out=%zu", k->b.width);
     tally_build(k, "", "tanh");

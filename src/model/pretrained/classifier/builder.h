@@ -53,17 +53,19 @@ void tally_build_normalization(tally_builder *k);        /* of the pixels */
 
 /* The modules of a block. */
 typedef struct tally_encoder_modules {
-    const char *blocks;    /* their list */
     const char *attention; /* query, key, value and output */
     const char *attention_norm, *up, *down, *feed_forward_norm;
     bool normalizes_first;        /* otherwise after each residual sum */
     bool omits_attention_dropout; /* after the output projection */
 } tally_encoder_modules;
 
+extern const tally_encoder_modules tally_bert_block;
+
 /* modules: tokens, positions, and segments if it has any. */
 void tally_build_embeddings(tally_builder *k, const char *scope, const char *modules);
 
-/* All blocks.  Their result is the vector of the first token. */
-void tally_build_encoder(tally_builder *k, const tally_encoder_modules *m);
+/* All blocks, in a list of that name.  Their result is the vector of the first token. */
+void tally_build_encoder(tally_builder *k, const char *blocks,
+                         const tally_encoder_modules *m);
 
 #endif

@@ -5,7 +5,6 @@
 #include "model/pretrained/classifier/settings.h"
 
 static const tally_encoder_modules block = {
-    .blocks = "distilbert.transformer.layer",
     .attention = "attention.q_lin attention.k_lin attention.v_lin attention.out_lin",
     .attention_norm = "sa_layer_norm",
     .up = "ffn.lin1",
@@ -34,7 +33,7 @@ static void build(tally_builder *k)
 {
     tally_build_embeddings(k, "distilbert.embeddings.",
                            "word_embeddings position_embeddings");
-    tally_build_encoder(k, &block);
+    tally_build_encoder(k, "distilbert.transformer.layer", &block);
     tally_build_in(k, TALLY_IN_HEAD, "%s", "");
     tally_build(k, "pre_classifier", "linear:out=%zu", k->b.width);
     tally_build(k, "", "relu");

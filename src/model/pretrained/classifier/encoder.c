@@ -55,10 +55,11 @@ static void add_feed_forward(tally_builder *k, const tally_encoder_modules *m)
     if (!m->normalizes_first) add_norm(k, m->feed_forward_norm);
 }
 
-void tally_build_encoder(tally_builder *k, const tally_encoder_modules *m)
+void tally_build_encoder(tally_builder *k, const char *blocks,
+                         const tally_encoder_modules *m)
 {
     for (size_t i = 0; i < k->b.layers; i++) {
-        tally_build_in(k, TALLY_IN_BLOCK, "%s.%zu.", m->blocks, i);
+        tally_build_in(k, TALLY_IN_BLOCK, "%s.%zu.", blocks, i);
         add_attention(k, m, i + 1 == k->b.layers);
         add_feed_forward(k, m);
     }

@@ -4,16 +4,6 @@
 
 #include "model/pretrained/classifier/settings.h"
 
-static const tally_encoder_modules block = {
-    .blocks = "roberta.encoder.layer",
-    .attention =
-        "attention.self.query attention.self.key attention.self.value attention.output.dense",
-    .attention_norm = "attention.output.LayerNorm",
-    .up = "intermediate.dense",
-    .down = "output.dense",
-    .feed_forward_norm = "output.LayerNorm",
-};
-
 static void read_backbone(tally_keys *r, tally_backbone *b)
 {
     tally_read_text_encoder(r, b, 50265);
@@ -25,7 +15,7 @@ static void build(tally_builder *k)
 {
     tally_build_embeddings(k, "roberta.embeddings.",
                            "word_embeddings position_embeddings token_type_embeddings");
-    tally_build_encoder(k, &block);
+    tally_build_encoder(k, "roberta.encoder.layer", &tally_bert_block);
     tally_build_in(k, TALLY_IN_HEAD, "classifier.");
     tally_build_dropout(k, k->b.head_dropout);
     tally_build(k, "dense", "linear:out=%zu", k->b.width);

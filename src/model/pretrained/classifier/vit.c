@@ -7,7 +7,6 @@
 #include "model/pretrained/classifier/settings.h"
 
 static const tally_encoder_modules block = {
-    .blocks = "vit.encoder.layer",
     .attention =
         "attention.attention.query attention.attention.key attention.attention.value attention.output.dense",
     .attention_norm = "layernorm_before",
@@ -45,7 +44,7 @@ static void build(tally_builder *k)
                 b->width, b->patch, b->patch);
     tally_build(k, "=cls_token =position_embeddings", "class_token");
     tally_build_dropout(k, b->dropout);
-    tally_build_encoder(k, &block);
+    tally_build_encoder(k, "vit.encoder.layer", &block);
     tally_build_in(k, TALLY_AFTER_BLOCKS, "vit.");
     tally_build(k, "layernorm", "layer_norm:epsilon=%.17g", b->epsilon);
     tally_build_in(k, TALLY_IN_HEAD, "%s", "");
