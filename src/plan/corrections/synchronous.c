@@ -71,11 +71,6 @@ void synchronous_adapt_to_row_votes(recipe *r)
                "a row moves only when it is used");
 }
 
-static bool sends_gradients(const recipe *r)
-{
-    return r->has[CAP_synchronous] && !recipe_uses(r, "mix");
-}
-
 static bool averages_halves(const recipe *r)
 {
     return r->has[CAP_half_precision] && !recipe_uses(r, "aggregate");
@@ -95,10 +90,9 @@ static bool sends_short_round_slices(const recipe *r)
            !r->has[CAP_half_precision] && !r->has[CAP_low_distortion];
 }
 
-bool synchronous_sizes_buckets(const recipe *r)
+static bool sizes_buckets(const recipe *r)
 {
-    if (sends_short_round_slices(r)) return true;
-    return sends_gradients(r) &&
+    return r->has[CAP_synchronous] && !recipe_uses(r, "mix") &&
            (may_shrink_buckets(r) || recipe_uses(r, "zero") || r->has[CAP_signs_only] ||
             r->has[CAP_encoded_messages]) &&
            !recipe_uses(r, "pipeline");
@@ -184,6 +178,6 @@ void synchronous_choose_buckets(recipe *r)
 {
     if (sends_short_round_slices(r))
         set_round_bucket(r);
-    else if (synchronous_sizes_buckets(r))
+    else if (sizes_buckets(r))
         set_bucket(r);
 }

@@ -220,7 +220,6 @@ bool synchronous_has_vote_feedback(const recipe *r);
 void synchronous_adapt_to_signs(recipe *r, double growth, bool is_transformer,
                                 double width);
 void synchronous_adapt_to_row_votes(recipe *r);
-bool synchronous_sizes_buckets(const recipe *r);
 void synchronous_choose_buckets(recipe *r);
 
 /* ---- corrections/majority.c ---- */

@@ -25,24 +25,6 @@
 #include <string.h>
 #include <sys/stat.h>
 
-/* value <- that of a key in the spec of an option; "" if it has none. */
-static tally_status read_key(const char *option, const char *spec, const char *key,
-                             char value[TALLY_SPEC_MOST])
-{
-    const tally_family *family = tally_settings_family(option);
-    const tally_about *about = tally_spec_member(family, spec);
-    const tally_option *o = about ? tally_options_find(about, key) : NULL;
-    void *keys;
-
-    *value = '\0';
-    if (!o) return TALLY_OK;
-    TALLY_TRY(tally_family_open(family, spec, &about, &keys));
-    const tally_status status = tally_option_print(o, keys, value, TALLY_SPEC_MOST);
-
-    tally_options_close(about, keys);
-    return status;
-}
-
 /* An inherited setting has a lower precedence than the run file and the command line. */
 static tally_status set_inherited(settings *s, const char *option, const char *value)
 {
@@ -96,12 +78,11 @@ static tally_status inherit_model(settings *s, const json_t *stored)
 /* The base model must be the same, in any quantization. */
 static tally_status inherit_base_hash(settings *s, const json_t *stored)
 {
-    char before[TALLY_SPEC_MOST], now[TALLY_SPEC_MOST], text[2 * sizeof(uint64_t) + 1];
+    char before[TALLY_PATH_MOST], now[TALLY_PATH_MOST], text[2 * sizeof(uint64_t) + 1];
     const uint64_t hash = strtoull(tally_json_text_at(stored, "base_hash"), NULL, 16);
 
-    TALLY_TRY(
-        read_key("model", tally_json_text_at(stored, "model"), "quantize", before));
-    TALLY_TRY(read_key("model", s->resolved->model, "quantize", now));
+    stored_spec_value(tally_json_text_at(stored, "model"), "quantize", before);
+    stored_spec_value(s->resolved->model, "quantize", now);
     snprintf(text, sizeof text, "%016" PRIx64,
              tally_pretrained_hash_requantized(hash, before, now));
     return set_inherited(s, "base_hash", text);
@@ -130,10 +111,10 @@ static tally_status inherit_unnamed_loss(settings *s, const json_t *stored)
 {
     const char *loss = tally_json_text_at(stored, "loss");
     const tally_config *o = s->resolved;
-    char target[TALLY_SPEC_MOST];
+    const tally_substring target =
+        tally_spec_value(NULL, tally_json_text_at(stored, "data"), "target");
 
-    TALLY_TRY(read_key("data", tally_json_text_at(stored, "data"), "target", target));
-    if (tally_settings_given(s, "loss") || *target || is_pair_loss(loss) ||
+    if (tally_settings_given(s, "loss") || target.length || is_pair_loss(loss) ||
         tally_config_is_default("loss", loss) ||
         !tally_config_is_default("loss", o->loss) ||
         !tally_config_is_default("task", o->task))
@@ -153,13 +134,12 @@ static bool has_same_file(const char *data, const json_t *description,
     const json_t *set = json_array_get(
         json_object_get(json_object_get(description, "files"), "sets"), 0);
     const json_t *bytes = json_object_get(json_object_get(set, "training"), "bytes");
-    char path[TALLY_SPEC_MOST], before[TALLY_SPEC_MOST];
+    char path[TALLY_PATH_MOST], before[TALLY_PATH_MOST];
     struct stat info;
 
-    if (read_key("data", data, "train", path) ||
-        read_key("data", earlier, "train", before) ||
-        !stored_source_has_moved(earlier, path, status))
-        return false;
+    stored_spec_value(data, "train", path);
+    stored_spec_value(earlier, "train", before);
+    if (!stored_source_has_moved(earlier, path, status)) return false;
     return tally_file_exists(before) || stat(path, &info) != 0 ||
            !S_ISREG(info.st_mode) || !bytes ||
            json_integer_value(bytes) == info.st_size;

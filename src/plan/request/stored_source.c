@@ -43,8 +43,7 @@ static bool provides(const char *spec, const char *capability)
 
 /* ---- specs ---- */
 
-/* Returns whether the spec gives the key a value. */
-static bool read_value(const char *spec, const char *key, char value[TALLY_PATH_MOST])
+bool stored_spec_value(const char *spec, const char *key, char value[TALLY_PATH_MOST])
 {
     const tally_substring found = tally_spec_value(NULL, spec, key);
 
@@ -60,7 +59,7 @@ static const char *read_main_path(const char *spec, char path[TALLY_PATH_MOST])
 
     for (const tally_option *o = source ? source->options : NULL; o && o->name; o++)
         if (o->kind == TALLY_TEXT && tally_config_field_is_of(o->name, MAIN_KEYS) &&
-            read_value(spec, o->name, path))
+            stored_spec_value(spec, o->name, path))
             return o->name;
     return NULL;
 }
@@ -209,9 +208,9 @@ tally_status stored_source_check_validation(const char *spec)
     char training[TALLY_PATH_MOST], path[TALLY_PATH_MOST];
     tally_status status = TALLY_OK;
 
-    if (!read_value(spec, "validation", path) || !read_main_path(spec, training) ||
-        tally_name_is_of(path, ".npz") || is_folder(path, &status) ||
-        !is_same_file(training, path, &status))
+    if (!stored_spec_value(spec, "validation", path) ||
+        !read_main_path(spec, training) || tally_name_is_of(path, ".npz") ||
+        is_folder(path, &status) || !is_same_file(training, path, &status))
         return status;
     return TALLY_FAIL(
         OPTION,
@@ -278,9 +277,10 @@ static bool lacks_companion(const settings *s, const char *path)
     char value[TALLY_PATH_MOST];
 
     if (provides(stored, "graph_nodes"))
-        return read_value(stored, "edges", value) &&
+        return stored_spec_value(stored, "edges", value) &&
                !tally_settings_winner(s, "data.edges");
-    return tally_name_is_of(path, ".npy") && read_value(stored, "labels", value) &&
+    return tally_name_is_of(path, ".npy") &&
+           stored_spec_value(stored, "labels", value) &&
            !tally_settings_winner(s, "data.labels");
 }
 
@@ -299,7 +299,7 @@ tally_status stored_source_move(const settings *s, const char *path,
                                   !stored_source_has_moved(stored, path, &status)))
         return status;
     for (const tally_option *o = source->options; o->name; o++)
-        if (o->name != main_key && read_value(stored, o->name, value) &&
+        if (o->name != main_key && stored_spec_value(stored, o->name, value) &&
             keeps(s, o->name, value, earlier, path, &status))
             TALLY_TRY(add_pair(spec, o->name, value));
     return status;
@@ -340,7 +340,7 @@ tally_status stored_source_find_in_run(json_t *description, const char *run)
 
     snprintf(spec, sizeof spec, "%s", source->name);
     for (const tally_option *o = source->options; o->name; o++) {
-        if (!read_value(stored, o->name, value)) continue;
+        if (!stored_spec_value(stored, o->name, value)) continue;
         if (tally_config_field_is_of(o->name,
                                      MAIN_KEYS " " HELD_OUT_KEYS " " COMPANION_KEYS))
             has_moved |= find_in_run(value, tally_json_text_at(options, "out"),

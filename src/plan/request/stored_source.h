@@ -6,7 +6,11 @@
 #ifndef TALLY_PLAN_REQUEST_STORED_SOURCE_H
 #define TALLY_PLAN_REQUEST_STORED_SOURCE_H
 
+#include "base/file.h"
 #include "plan/request/settings.h"
+
+/* Copies the value of a key in a resolved spec, and returns whether it has one. */
+bool stored_spec_value(const char *spec, const char *key, char value[TALLY_PATH_MOST]);
 
 /* Whether the path seems to hold the stored data: it is another spelling, a copy of a file, or has the name
  * of a path that is gone. */
