@@ -49,8 +49,9 @@ typedef struct tally_decoder {
     bool gelu_gate, fused_gate; /* of swiglu: see that layer */
     const char *activation;     /* without swiglu: a layer's spec; NULL: exact GELU */
 
-    double deviation; /* of random initial weights */
-    double dropout;   /* after the embedding and on each residual branch */
+    double deviation;      /* of random initial weights */
+    double dropout;        /* after the embedding and on each residual branch */
+    double config_dropout; /* that of its config.json, from which the plan derives it */
 } tally_decoder;
 
 /* Returns TALLY_MISMATCH, naming the model, unless the data of the network is text. */

@@ -41,7 +41,7 @@ static void read_config(tally_keys *r, tally_decoder *d)
 {
     const char *heads = key_of(r, "n_head", "num_attention_heads");
 
-    d->dropout = tally_key_rate(r, "resid_pdrop", 0.1);
+    d->config_dropout = tally_key_rate(r, "resid_pdrop", 0.1);
     d->qkv_bias = d->out_bias = d->ffn_bias = true;
     d->vocabulary = tally_key_size(r, "vocab_size", 50257);
     d->context =

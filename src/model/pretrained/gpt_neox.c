@@ -46,7 +46,7 @@ static void read_config(tally_keys *r, tally_decoder *d)
     d->qkv_bias = d->out_bias = tally_key_flag(r, "attention_bias", true);
     d->parallel = tally_key_flag(r, "use_parallel_residual", true);
     d->epsilon = tally_key_positive(r, "layer_norm_eps", 1e-5);
-    d->dropout = tally_key_rate(r, "hidden_dropout", 0);
+    d->config_dropout = tally_key_rate(r, "hidden_dropout", 0);
     d->activation = tally_read_activation(r, "hidden_act", "gelu");
     rope.fraction = tally_key_positive(r, "rotary_pct", 0.25);
     rope.context = tally_key_size(r, "original_max_position_embeddings", 0);

@@ -69,16 +69,13 @@ static tally_status list_part(void *pretrained, const tally_stack *s,
     return TALLY_OK;
 }
 
-/* Dropout is the run's choice, so it does not count in the hash of the layers. */
 static tally_status list_decoder(tally_pretrained *p)
 {
     tally_layout layout = {0}, kept = {0};
     tally_net net = {&layout, &kept, .samples = tally_rows_of(1, &(size_t){1})};
-    tally_decoder d = p->config.decoder;
-
-    d.dropout = 0;
-    tally_status status = tally_decoder_build(&d, &p->config.architecture->parts, &net,
-                                              (tally_part_listener){list_part, p});
+    tally_status status =
+        tally_decoder_build(&p->config.decoder, &p->config.architecture->parts, &net,
+                            (tally_part_listener){list_part, p});
 
     if (!status) p->layers_hash = tally_layers_hash(net.layers, net.count);
     tally_net_close(&net);

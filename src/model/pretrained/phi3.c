@@ -32,7 +32,7 @@ static void read_config(tally_keys *r, tally_decoder *d)
     tally_llama_read(r, d, (tally_default_sizes){32064, 4096, 32, 3072, 8192, 32},
                      1e-5);
     tally_read_padding(r, d, 32000);
-    d->dropout = tally_key_rate(r, "resid_pdrop", 0);
+    d->config_dropout = tally_key_rate(r, "resid_pdrop", 0);
     d->separate = false;
     d->fused_gate = true;
     if (!rope.context) rope.context = 4096;

@@ -6,8 +6,8 @@
 #include "data/holdout.h"
 #include "data/schema.h"
 #include "data/sequences.h"
+#include "model/arch/decoder.h"
 #include "model/net.h"
-#include "model/pretrained/pretrained.h"
 #include "plan/recipe/sparse.h"
 #include "run/plan/request.h"
 #include "run/setup/batch_norm.h"
@@ -57,8 +57,7 @@ static model_facts describe_model(const tally_run *run, const plan_facts *facts)
     }
     model.weights = (double)weights.length;
     model.is_transformer = net.decoder != NULL;
-    if (net.decoder && net.pretrained)
-        model.dropout = net.pretrained->config.decoder.dropout;
+    if (net.decoder) model.dropout = net.decoder->config_dropout;
     tally_net_close(&net);
     tally_layout_close(&weights);
     tally_layout_close(&buffers);
