@@ -323,7 +323,7 @@ tally_status tally_tokens_from_json(tally_tokens *t, const json_t *json)
         return TALLY_FAIL(
             UNSUPPORTED,
             "the run was trained on token IDs without a tokenizer; continue it with --init-from RUN --data.tokenizer PATH to store one");
-    for (tally_token_kind kind = TALLY_BY_BYTES; kind <= TALLY_BY_BPE; kind++)
+    for (tally_token_kind kind = TALLY_BY_CHARACTERS; kind <= TALLY_BY_BPE; kind++)
         if (strcmp(name, kinds[kind]) == 0) t->kind = kind;
     if (strcmp(name, kinds[t->kind]) != 0)
         return TALLY_FAIL(FORMAT, "schema: the model was not trained on text");
