@@ -15,7 +15,6 @@
 #include "optim/optimizer/rule.h"
 #include "parallel/buckets/plan.h"
 #include "parallel/exchange/exchange.h"
-#include "plan/request/settings.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -99,8 +98,9 @@ static bench_check check_of(const tally_exchange *x)
 
     if (tally_vote_is_adapted(x)) return BENCH_AGREED;
     if (strcmp(name, "vote") == 0) return BENCH_MAJORITY;
-    return tally_config_field_is_of(name, "allreduce ordered") ? BENCH_EXACT
-                                                               : BENCH_AGREED;
+    if (strcmp(name, "allreduce") == 0 || strcmp(name, "ordered") == 0)
+        return BENCH_EXACT;
+    return BENCH_AGREED;
 }
 
 static bench_tie tie_of(const tally_exchange *x)
