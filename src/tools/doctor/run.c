@@ -125,6 +125,7 @@ static tally_status examine(doctor_job *j, doctor *d)
     TALLY_TRY(comm_broadcast(c, 0, d->count, sizeof d->count));
     j->wrong = d->count[DOCTOR_WRONG];
     if (c->rank != 0) return TALLY_OK;
+    TALLY_TRY(tally_arena_check(&d->texts, "the text of a finding"));
     if (j->json) return print_json(d);
     print_end(d);
     return TALLY_OK;
