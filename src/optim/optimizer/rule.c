@@ -117,15 +117,16 @@ typedef struct proposal {
     tally_view offered, *result;
 } proposal;
 
-static tally_status propose_words(const void *context, size_t first, size_t end)
+static void propose_words(const void *context, size_t first, size_t end)
 {
     const proposal *p = context;
     tally_view v = p->offered;
+    const tally_status status =
+        p->r->ops->propose(p->r, p->t, span_of_words(p->s, first, end), p->g, &v);
 
-    TALLY_TRY(
-        p->r->ops->propose(p->r, p->t, span_of_words(p->s, first, end), p->g, &v));
+    assert(status == TALLY_OK);
+    (void)status;
     if (first == 0) *p->result = v;
-    return TALLY_OK;
 }
 
 /* A rule that wrote bits took the values away; else the bits were not wanted. */
@@ -137,8 +138,8 @@ tally_status tally_rule_propose(tally_rule *r, const tally_step *t, tally_span s
            tally_provides(&r->ops->about, NULL, "muon_matrices"));
     v->values = g;
     if (r->ops->propose && s.count > 0 && tally_rule_is_elementwise(r))
-        TALLY_TRY(tally_try_range(tally_bits_words(s.count), 64, propose_words,
-                                  &(proposal){r, t, s, g, *v, v}));
+        tally_share_range(tally_bits_words(s.count), 64, propose_words,
+                          &(proposal){r, t, s, g, *v, v});
     else if (r->ops->propose)
         TALLY_TRY(r->ops->propose(r, t, s, g, v));
     if (v->values) v->bits = v->mask = NULL;
@@ -154,19 +155,23 @@ typedef struct update {
     tally_view agreed;
 } update;
 
-static tally_status apply_words(const void *context, size_t first, size_t end)
+static void apply_words(const void *context, size_t first, size_t end)
 {
     const update *u = context;
+    const tally_status status =
+        u->apply(u->r, u->t, span_of_words(u->s, first, end), u->w, u->agreed);
 
-    return u->apply(u->r, u->t, span_of_words(u->s, first, end), u->w, u->agreed);
+    assert(status == TALLY_OK);
+    (void)status;
 }
 
 tally_status tally_rule_share(tally_rule_update *apply, tally_rule *r,
                               const tally_step *t, tally_span s, tally_real *w,
                               tally_view agreed)
 {
-    return tally_try_range(tally_bits_words(s.count), 64, apply_words,
-                           &(update){apply, r, t, s, w, agreed});
+    tally_share_range(tally_bits_words(s.count), 64, apply_words,
+                      &(update){apply, r, t, s, w, agreed});
+    return TALLY_OK;
 }
 
 tally_status tally_rule_apply(tally_rule *r, const tally_step *t, tally_span s,

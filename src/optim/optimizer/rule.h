@@ -15,8 +15,8 @@
 extern tally_members tally_rule_members, tally_rule_members_avx2,
     tally_rule_members_avx512;
 
-/* Calls `apply` for disjoint parts of s, on all threads that they are worth.  It
- * may write only the values of its part. */
+/* Calls `apply` for disjoint parts of s, on all threads that they are worth.  It must not fail,
+ * and may write only the values of its part. */
 typedef tally_status tally_rule_update(tally_rule *r, const tally_step *t, tally_span s,
                                        tally_real *w, tally_view agreed);
 tally_status tally_rule_share(tally_rule_update *apply, tally_rule *r,

@@ -21,26 +21,33 @@ typedef struct block_loop {
     const void *context;
 } block_loop;
 
-static tally_status run_words(const void *context, size_t first, size_t end)
+static tally_status run_values(const block_loop *l, size_t first, size_t end)
+{
+    for (; first < end; first += BLOCK)
+        TALLY_TRY(l->work(l->context, (tally_span){l->s.first + first,
+                                                   tally_min(end - first, BLOCK)}));
+    return TALLY_OK;
+}
+
+static void run_words(const void *context, size_t first, size_t end)
 {
     const block_loop *l = context;
-    const size_t past = tally_min(WORD * end, l->s.count);
+    const tally_status status =
+        run_values(l, WORD * first, tally_min(WORD * end, l->s.count));
 
-    for (size_t at = WORD * first; at < past; at += BLOCK)
-        TALLY_TRY(l->work(l->context,
-                          (tally_span){l->s.first + at, tally_min(past - at, BLOCK)}));
-    return TALLY_OK;
+    assert(status == TALLY_OK);
+    (void)status;
 }
 
 tally_status fused_each_block(const tally_rule *r, tally_span s, fused_work *work,
                               const void *context)
 {
     const block_loop l = {s, work, context};
-    const size_t words = tally_divide_up(s.count, WORD);
 
     if (r->ops->whole) return s.count > 0 ? work(context, s) : TALLY_OK;
-    if (!tally_rule_is_elementwise(r)) return run_words(&l, 0, words);
-    return tally_try_range(words, WORD, run_words, &l);
+    if (!tally_rule_is_elementwise(r)) return run_values(&l, 0, s.count);
+    tally_share_range(tally_divide_up(s.count, WORD), WORD, run_words, &l);
+    return TALLY_OK;
 }
 
 static tally_status apply_scaled(const void *context, tally_span s)

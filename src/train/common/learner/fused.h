@@ -8,7 +8,8 @@
 typedef tally_status fused_work(const void *context, tally_span block);
 
 /* Calls `work` for blocks of s that fit into a core's cache, or for all of s if the optimizer
- * needs that.  With an elementwise optimizer the threads divide the blocks. */
+ * needs that.  With an elementwise optimizer the threads divide the blocks, and `work` must not
+ * fail. */
 tally_status fused_each_block(const tally_rule *r, tally_span s, fused_work *work,
                               const void *context);
 
