@@ -10,7 +10,8 @@
  *
  * Without `add` the old c is never read, so it may hold anything, NaN included.  Bits
  * depend on the library, on the kernel it picks for the processor, and on the number of
- * threads, except in the mode of kernels/machine/reproducible.h, which uses no library. */
+ * threads.  The mode of kernels/machine/reproducible.h uses no library, nor does a product of
+ * floats with the flag `reproducible`. */
 
 #include "kernels/gemm/gemm.h"
 

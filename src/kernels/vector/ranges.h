@@ -15,8 +15,8 @@ typedef void tally_range_work(const void *context, size_t first, size_t end);
 void tally_share_range(size_t count, size_t values, tally_range_work *work,
                        const void *context);
 
-/* Divides [0, count) among the threads, for work that can fail.  Returns the failure of the
- * lowest range, with its message. */
+/* Divides [0, count) among the threads, without work stealing, for work that can fail.  Returns
+ * the failure of the lowest range, with its message. */
 typedef tally_status tally_range_attempt(const void *context, size_t first, size_t end);
 tally_status tally_try_range(size_t count, size_t values, tally_range_attempt *work,
                              const void *context);

@@ -54,7 +54,7 @@ typedef tally_status tally_coding_work(const tally_coding *c, size_t at, size_t 
 tally_status tally_codec_each(const tally_coding *c, size_t unit,
                               tally_coding_work *work);
 
-/* A unit for work that needs no array on the stack. */
+/* A unit for work that does not depend on blocks: whole bytes of codes of any width. */
 enum { TALLY_LONG_RUN = 4096 };
 
 /* How many of `count` values a share of them is: rounded up, at least one. */
