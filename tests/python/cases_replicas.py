@@ -176,12 +176,10 @@ def test_rows_that_a_function_renormalizes_may_differ():
     functions = nn.functional.embedding, nn.functional.embedding_bag
     for width, (kind, function, rate) in enumerate(itertools.product(("optimizer", "ddp"), functions, (1, 2)), 11):
         model, optimizer, wrapper = wrap(kind, Lookup(function, width))
-        for _ in range(11):
+        for step in range(13):
+            optimizer.param_groups[0]["lr"] *= rate if IS_LAST and step == 11 else 1
             optimizer.zero_grad()
             model(torch.tensor([[RANK]])).sum().backward()
             optimizer.step()
-        optimizer.param_groups[0]["lr"] *= rate if IS_LAST else 1
-        model(torch.tensor([[RANK]])).sum().backward()
-        optimizer.step()
         with raises("first in bias") if rate > 1 else contextlib.nullcontext():
             wrapper.close()
