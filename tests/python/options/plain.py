@@ -175,6 +175,7 @@ CASES = {
     "tied": (loop, dict(net={"tied": True})),
     "unused": (loop, dict(net={"unused": True}, ddp=FIND_UNUSED)),
     "batch norm": (loop, dict(net={"batch_norm": True}, end=every(13, validate))),
+    "max_norm of F.embedding": (loop, dict(net={"max_norm": 1.0}, end=every(13, validate))),
     "max_norm": (loop, dict(net={"embedding": {"max_norm": 1.0}}, end=every(13, validate))),
     "sparse embedding": (loop, dict(net={"embedding": {"sparse": True}})),
     # Plain DDP fails if a parameter is frozen between the forward and the backward pass.

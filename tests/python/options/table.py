@@ -38,7 +38,7 @@ def check(strategy, name, net):
         first = weights.clone()
         dist.broadcast(first, 0)
         # Each rank rescales its own rows, and Lightning ends with the average of each group's own weights.
-        assert torch.equal(weights, first) or name in ("max_norm", "lightning: moving average"), "the ranks have different weights"
+        assert torch.equal(weights, first) or name.startswith(("max_norm", "lightning: moving average")), "the ranks have different weights"
     with torch.no_grad():
         result = float(error(Net.forward(net, HELD_OUT), HELD_OUT))
     assert result > 0.2 if name == "subgroups" else result < MAX_ERROR, f"the error is {result:.3f}"

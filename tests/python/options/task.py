@@ -21,20 +21,22 @@ def rate():
 
 
 class Net(nn.Module):
-    def __init__(self, tied=False, unused=False, reentrant=None, embedding=None, batch_norm=False):
+    def __init__(self, tied=False, unused=False, reentrant=None, embedding=None, max_norm=None, batch_norm=False):
         super().__init__()
         torch.manual_seed(1)
         self.first, self.middle, self.last = nn.Linear(8, 8), nn.Linear(8, 8), nn.Linear(8, 2)
         self.norm = nn.BatchNorm1d(8) if batch_norm else nn.Identity()
         self.unused = nn.Linear(8, 8) if unused else None
-        self.table = nn.Embedding(8, 8, **embedding) if embedding else None
-        self.reentrant = reentrant
+        self.table = nn.Embedding(9, 8) if max_norm else nn.Embedding(8, 8, **embedding) if embedding else None
+        self.reentrant, self.max_norm = reentrant, max_norm
         if tied:
             self.middle.weight = self.first.weight
 
     def forward(self, x):
         hidden = self.first(x)
-        if self.table is not None:
+        if self.max_norm:
+            hidden = hidden + 0.2 * nn.functional.embedding(x.argmax(1), self.table.weight, max_norm=self.max_norm)
+        elif self.table is not None:
             hidden = hidden + 0.2 * self.table(x.argmax(1))
         inner = self.middle(hidden) if self.reentrant is None else checkpoint(self.middle, hidden, use_reentrant=self.reentrant)
         return self.last(hidden + 0.2 * self.norm(inner).tanh())

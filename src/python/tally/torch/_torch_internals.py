@@ -140,6 +140,14 @@ def patch_private(key: str, replacement: Callable[..., Any]) -> None:
     patch(pkgutil.resolve_name(f"{module}:{owner}"), name, replacement)
 
 
+def patch_renormalization(replacement: Callable[..., Any]) -> None:
+    """Like ``patch``, for the function with which ``F.embedding`` and ``F.embedding_bag`` apply ``max_norm``."""
+    name = "_no_grad_embedding_renorm_"
+    patch(torch.nn.functional, name, replacement)
+    if builtins := sys.modules.get("torch.jit._builtins"):  # TorchScript knows the function by its identity
+        attribute(builtins, "_register_builtin")(getattr(torch.nn.functional, name), f"aten::{name}")
+
+
 def local_tensor(tensor: torch.Tensor) -> Any:
     """Returns the shard of a DTensor, and any other tensor itself."""
     return attribute(tensor, "_local_tensor") if hasattr(tensor, "device_mesh") else tensor

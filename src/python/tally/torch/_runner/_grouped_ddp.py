@@ -17,6 +17,7 @@ from tally._library import TallyError
 from tally.torch import _staging
 from tally.torch._flat import find_different
 from tally.torch._method import REAL_DTYPE
+from tally.torch._renormalized import find_renormalized
 from tally.torch._runner import _invariants, _replicas
 from tally.torch._runner._grouped_models import GroupedModels
 from tally.torch._runner._merge_reports import warn
@@ -79,10 +80,10 @@ class GroupedDDP:
             if ddp.will_sync_module_buffers():
                 replica.buffers, replica.broadcaster = buffers, weakref.ref(ddp)
             replica.may_be_unused, replica.left_out = ddp.find_unused_parameters, frozen if replica.parameter.requires_grad else ()
+        find_renormalized(ddp.module)
         for part in ddp.module.modules():
             if isinstance(part, (torch.nn.Embedding, torch.nn.EmbeddingBag)):
                 for replica in _replicas.find(part.parameters()):
-                    replica.is_renormalized |= part.max_norm is not None
                     replica.is_sparse |= part.sparse
         if ddp.find_unused_parameters:
             self._optional[ddp] = replicas

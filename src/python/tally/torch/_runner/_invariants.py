@@ -9,6 +9,7 @@ import torch
 from torch import Tensor
 
 from tally._library import TallyError
+from tally.torch._renormalized import is_renormalized
 from tally.torch._runner import _replicas
 from tally.torch._runner._groups import Groups
 from tally.torch._runner._merge_reports import warn
@@ -47,13 +48,16 @@ def _sample_of(values: Tensor, count: int = _SAMPLED_VALUES) -> Tensor:
 
 
 def _sampled(replicas: Sequence[Replica]) -> Sequence[Replica]:
-    chosen = replicas[::len(replicas) // _SAMPLED_TENSORS | 1]
-    return [replica for replica in chosen if not replica.is_renormalized] or chosen
+    return replicas[::len(replicas) // _SAMPLED_TENSORS | 1]
 
 
 def sample(replicas: Sequence[Replica]) -> Tensor:
-    """Returns a copy of a few weights, without waiting for their device."""
+    """Returns a copy of a few weights, without waiting for their device.  Renormalized tables count only if there is
+    nothing else.  They become zeros, so that the sample keeps its length when one is found."""
     parts = [_sample_of(replica.values) for replica in _sampled(replicas)]
+    ignored = [is_renormalized(replica.parameter) for replica in _sampled(replicas)]
+    if not all(ignored):
+        parts = [torch.zeros_like(part) if is_ignored else part for part, is_ignored in zip(parts, ignored)]
     return torch.cat([part.to(parts[0].device) for part in parts]).nan_to_num_()
 
 
@@ -81,7 +85,7 @@ def compare_weights(exchanged: Sequence[Replica], groups: Groups, checks: Checks
     replicas = sorted({*exchanged, *first.left_out}, key=lambda replica: replica.key)
     bounds = torch.zeros(len(replicas), 2, _COMPARED_VALUES, dtype=torch.float32, device="cpu")
     for replica, row in zip(replicas, bounds):
-        if not replica.is_renormalized and replica.parameter.requires_grad:
+        if not is_renormalized(replica.parameter) and replica.parameter.requires_grad:
             values = _sample_of(replica.values, _COMPARED_VALUES)[:_COMPARED_VALUES].cpu().nan_to_num(0, 0, 0)
             row[:, :len(values)] = torch.stack([values, -values])
     groups.peers.allreduce([bounds], op=torch.distributed.ReduceOp.MAX).wait()
@@ -109,7 +113,7 @@ class UpdateCheck:
         if self._passes & (self._passes - 1) and self._passes % 64 or is_capturing() or not self._checks.enabled:
             return
         for replica in _replicas.everything():
-            if replica.is_exchanged or replica.is_renormalized or not replica.parameter.requires_grad:
+            if replica.is_exchanged or is_renormalized(replica.parameter) or not replica.parameter.requires_grad:
                 continue
             norms = self._norms.setdefault(replica, set())
             if len(norms) <= _SUSPICIONS:

@@ -31,7 +31,6 @@ class Replica:
     left_out: Sequence[Replica] = ()  # the parameters of its model that were frozen when DDP was constructed
     is_exchanged: bool = False
     is_repeated: bool = False  # a backward pass has produced its gradient in several parts
-    is_renormalized: bool = False  # the forward pass changes the rows that this rank looks up
     is_sparse: bool = False  # an embedding with sparse gradients
     may_be_unused: bool = False  # so only some groups may have a gradient
     was_trainable: bool = False  # in a forward pass since its last step; kept only if it may be unused

@@ -22,14 +22,11 @@ from tally._dist_optimizer import unopened
 from tally._library import LIBRARY, TallyError
 from tally.torch._consensus import compare
 from tally.torch._method import REAL_DTYPE
-from tally.torch._torch_internals import patch
+from tally.torch._renormalized import find_renormalized, is_renormalized
 from tally.torch._wrappers._shard import checksum_of
 
 _FIRST, _EVERY, _SAMPLED_TENSORS, _SAMPLED_VALUES = 10, 100, 8, 128
 _checks: weakref.WeakKeyDictionary[Any, ReplicaCheck] = weakref.WeakKeyDictionary()
-# Embedding tables with max_norm, in which a forward pass changes the rows that this rank looks up.  They are known by their
-# shapes, because torch.compile calls the function with a placeholder.
-_renormalized: set[tuple[int, ...]] = set()
 
 
 def check_of(reducer: Any, model: Any = None) -> ReplicaCheck:
@@ -50,14 +47,6 @@ def watch_optimizers() -> None:
         importlib.import_module("torch.optim.optimizer").register_optimizer_step_post_hook(torch.compiler.disable(_after_any_step))
 
 
-def _renormalize(original: Any, table: torch.Tensor, *args: Any, **kwargs: Any) -> Any:
-    _renormalized.add(tuple(map(int, table.shape)))
-    return original(table, *args, **kwargs)
-
-
-patch(torch, "embedding_renorm_", _renormalize)
-
-
 class ReplicaCheck:
     """All ranks call :meth:`count` after each reduction.  An ordinary step touches only the sampled tensors."""
 
@@ -67,8 +56,8 @@ class ReplicaCheck:
         self._comm, self._reducer, self._is_mixed = reducer.comm, weakref.ref(reducer), False
         self._steps = self._updated = 0  # the reductions: in all, and until the optimizer's last step
         self._due, self._checksums, self._ignored = _FIRST, dict[str, bytes](), set[str]()
-        layers = model.modules() if isinstance(model, torch.nn.Module) else ()  # TorchScript calls no Python function
-        _renormalized.update(p.shape for layer in layers if getattr(layer, "max_norm", None) for p in layer.parameters(False))
+        if isinstance(model, torch.nn.Module):
+            find_renormalized(model)
         self._optimizers: weakref.WeakKeyDictionary[Any, bool] = weakref.WeakKeyDictionary()
         self._sampled: dict[str, torch.Tensor] = {}
         self._addresses: list[int] = []  # from which the views were taken
@@ -124,7 +113,7 @@ class ReplicaCheck:
             trained, checksums, self._checksums = self._trained(), self._checksums, {}
             self._due += _EVERY - self._due % _EVERY
             if compare(self._comm, "the comparison of weights", str(len(trained)).encode()).same and trained:
-                changed = np.array([p.shape in _renormalized or checksums.get(name) != checksum_of(p)
+                changed = np.array([is_renormalized(p) or checksums.get(name) != checksum_of(p)
                                     for name, p in trained.items()], np.int32)
                 self._compare({name: p for (name, p), is_changed in zip(trained.items(), self._comm.all_reduce(changed))
                                if not is_changed}, self._updated)
@@ -143,7 +132,7 @@ class ReplicaCheck:
     def _keep_final(self) -> None:
         """Keeps no parameter alive."""
         self._final = self._sample() if self._sampled else None
-        self._ignored = {name for name, p in self._sampled.items() if p.shape in _renormalized}
+        self._ignored = {name for name, p in self._sampled.items() if is_renormalized(p)}
         self._sampled, self._views, self._groups = {}, [], [{**group, "params": None} for group in self._groups]
 
     def _split(self, sample: Any) -> dict[str, torch.Tensor]:
