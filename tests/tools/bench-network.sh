@@ -25,7 +25,7 @@ holds "r['slow_hosts'] == ['sim-2'] and r['site_of_node'] == [0] * 4 and r['trai
 grep -q "warning: host sim-2 has a slow link: 200 Mbit/s" "$work/err" || fail "no warning: $(<"$work/err")"
 holds "r['slow_hosts'] == ['sim-3'] and r['training_sites'] == 1" "${net[@]}" sim:ranks=4,site=3,alpha_site=5e-5
 expect 0 "host sim-1 has a slow link: 250 Mbit/s" "$TALLY" train --steps 1 --comm sim:slow_node=1,slow_factor=4
-expect 2 "slow_node=4 needs at least 5 nodes" "$TALLY" bench net --comm sim:slow_node=4,slow_factor=4
+expect 2 "slow_node=4 needs at least 5 hosts" "$TALLY" bench net --comm sim:slow_node=4,slow_factor=4
 expect 2 "slow_node needs slow_factor" "$TALLY" bench net --comm sim:slow_node=1
 
 # ---- collective ----

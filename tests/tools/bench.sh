@@ -75,8 +75,8 @@ assert all(row["rate"] > 0 and row["least_us"] <= row["median_us"] <= row["most_
 
 # ---- net ----
 ranks 3 bench net --sizes 8,1KiB..256KiB --rounds 2 >"$work/out" 2>"$work/err" || fail "bench net: $(cat "$work/err")"
-for words in "^3 ranks on 1 host" "^   2     0  " "^same node  *262144 " "simulated: --comm sim:ranks=3,node=0,alpha_node=" \
-    "no two ranks are on different nodes"; do
+for words in "^3 ranks on 1 host" "^   2     0  " "^same host  *262144 " "simulated: --comm sim:ranks=3,node=0,alpha_node=" \
+    "no two ranks are on different hosts"; do
     grep -q -- "$words" "$work/out" || fail "no \"$words\" in: $(cat "$work/out")"
 done
 ranks 2 bench net --sizes 8,64KiB --rounds 1 --csv >"$work/out" 2>"$work/err" || fail "net --csv: $(cat "$work/err")"
@@ -299,7 +299,7 @@ awk 'NR == 1 { ok = $1 > 0.2499 && $1 < 0.2501 } NR == 2 { ok = ok && $1 > 0.5 &
 # ---- wrong words ----
 printf 'x,y\n0,a\n1,b\n0,a\n1,b\n' >"$work/rows.csv"
 expect 2 "one rank has no links to measure" "$TALLY" bench predict --comm self --data digits
-expect 2 "not a multiple of 4 ranks per node" "$TALLY" bench predict --net sim:node=4 --ranks 6 --data digits
+expect 2 "not a multiple of 4 ranks per host" "$TALLY" bench predict --net sim:node=4 --ranks 6 --data digits
 expect 2 "net=self is not a simulated network" "$TALLY" bench predict --net self
 expect 2 "ranks=x is not a count" "$TALLY" bench predict --ranks 8,x
 expect 2 "does not use --exchange" "$TALLY" bench predict --net sim --exchange vote

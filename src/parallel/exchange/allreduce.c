@@ -13,7 +13,7 @@
  *     one_hop     all of g, n-1 times        n-1, at once
  *     direct      2 (n-1)/n of g             2 (n-1), in two hops
  *     butterfly   these two, or a few levels, by the links: comm/collective/butterfly
- *     auto        shm on one node, else butterfly
+ *     auto        shm on one host, else butterfly
  *
  * Every rank gets the same bits.  one_hop, direct and butterfly add in one order, whatever
  * the links and the plan.  The order of ring and halving depends on the plan, that of `hier`
@@ -42,7 +42,7 @@ typedef struct allreduce {
 
 static const tally_option options[] = {
     TALLY_OPTION(CHOICE, allreduce, algorithm, "auto", tally_all_reduce_names + 1,
-                 "all-reduce algorithm; native: that of MPI; auto: shm on one node, "
+                 "all-reduce algorithm; native: that of MPI; auto: shm on one host, "
                  "else butterfly, which adapts to latency, bandwidth and size"),
     TALLY_OPTION(
         REAL, allreduce, levels, NULL, "[1, 2]",
@@ -247,8 +247,8 @@ const tally_exchange_ops tally_exchange_allreduce = {
         "one_hop         (n - 1) 4 d\n"
         "butterfly       between those two, as the links suggest\n"
         "native, shm     modelled as ring\n"
-        "hier            a ring within each of k nodes of m ranks, then a ring between\n"
-        "                nodes on 1 / m of the values",
+        "hier            a ring within each of k hosts of m ranks, then a ring between\n"
+        "                hosts on 1 / m of the values",
     .form = TALLY_NUMBERS,
     .open = open,
     .start = start,

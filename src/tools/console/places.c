@@ -16,8 +16,8 @@
 
 static const cli_column columns[] = {
     {"rank",       "rank",    4,   0},
-    {"node",       "node",    4,   0},
-    {"host",       "host",    -12, 0},
+    {"node",       "host",    4,   0},
+    {"host",       "name",    -12, 0},
     {"processors", "CPUs",    -10, 0},
     {"numa",       "NUMA",    -5,  0},
     {"machine",    "machine", -1,  0},

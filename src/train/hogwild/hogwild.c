@@ -355,7 +355,7 @@ static tally_status open(tally_run *run)
         return TALLY_FAIL(
             OPTION,
             "trainer hogwild shares weights in memory: it is for the ranks "
-            "of one node, not of %d",
+            "of one host, not of %d",
             run->comm->nodes);
     return TALLY_OK;
 }
@@ -368,7 +368,7 @@ tally_status hogwild_cost(const void *chosen, const cost_job *job, step_cost *co
     (void)chosen;
     if (job->network.nodes > 1)
         return TALLY_FAIL(UNSUPPORTED,
-                          "trainer hogwild has no cost model on several nodes");
+                          "trainer hogwild has no cost model on several hosts");
     cost->work = PASSES * job->pass;
     return TALLY_OK;
 }
@@ -383,7 +383,7 @@ static const char declaration[] =
 
 const tally_trainer_ops tally_trainer_hogwild = {
     .about = {.name = "hogwild",
-              .brief = "Hogwild!: lock-free updates of shared weights on one node",
+              .brief = "Hogwild!: lock-free updates of shared weights on one host",
               .paper = "Recht et al. 2011, Hogwild!",
               .options = options,
               .options_size = sizeof(hogwild),

@@ -56,7 +56,7 @@ static void warn(const server_job *job)
 
     snprintf(sentence, sizeof sentence,
              "gradients and weights use messages instead of shared memory within the "
-             "node: %s",
+             "host: %s",
              tally_error_sentence());
     if (o->warned) o->warned(o->context, sentence);
 }

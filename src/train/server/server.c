@@ -51,7 +51,7 @@ static const tally_option options[] = {
         COUNT, tally_server, in_flight, "0", "[0, 8]",
         "batches that a worker holds; above 1 it computes while its pushes and pulls travel; 0: with async and ssp, 2 if it waits for other hosts"),
     TALLY_OPTION(CHOICE, tally_server, near, "shared", "shared|messages",
-                 "transport for gradients and weights within a node"),
+                 "transport for gradients and weights within a host"),
     TALLY_OPTION(CHOICE, tally_server, damp, "none", "none|inverse|polynomial|hinge",
                  "how the learning rate is reduced for stale gradients"),
     TALLY_OPTION(REAL, tally_server, power, "0.5", "(0, inf)",

@@ -166,7 +166,7 @@ Test(hogwild, what_only_servers_do_is_refused)
     expect_refused("trainer=hogwild codec=bf16", "send nothing");
     errand e = {.rows = 20, .settings = "trainer=server consistency=hogwild"};
     expect_fail(errand_run(&e, "sim:ranks=4,node=2"), OPTION,
-                "for the ranks of one node, not of 2");
+                "for the ranks of one host, not of 2");
     errand_close(&e);
 }
 

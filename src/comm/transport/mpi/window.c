@@ -194,7 +194,7 @@ static tally_status open_window(tally_comm *c, mpi_window *w)
     if (code == MPI_SUCCESS && fits && !w->outer.base) code = allocate_window(s, w);
     if (code == MPI_SUCCESS && fits && !w->outer.base) code = map_file(s, w, &error);
     if (code != MPI_SUCCESS)
-        return mpi_failed(code, "allocating shared memory on this node");
+        return mpi_failed(code, "allocating shared memory on this host");
     if (w->mapped && !prefers_file) tally_library_note_no_windows();
     if (w->outer.base) return TALLY_OK;
     c->cramped = true;

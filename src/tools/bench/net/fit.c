@@ -33,8 +33,9 @@ typedef struct fitter {
     double *values; /* workspace, one per sample */
 } fitter;
 
-const char *bench_link_name(bench_link_class k)
+const char *bench_link_name(bench_link_class k, cli_style style)
 {
+    if (style == CLI_TEXT) return k == BENCH_NODE ? "same host" : "other host";
     return k == BENCH_NODE ? "same node" : "other node";
 }
 

@@ -6,6 +6,7 @@
 #include "comm/links/table.h"
 #include "tools/bench/bench.h"
 #include "tools/console/sizes.h"
+#include "tools/console/table.h"
 
 typedef enum bench_link_class {
     BENCH_NODE,    /* both ranks share a machine */
@@ -27,8 +28,8 @@ typedef struct bench_link {
                       a share of it */
 } bench_link;
 
-/* The name that tables call a class by. */
-const char *bench_link_name(bench_link_class k);
+/* The name that tables call a class by.  CSV and JSON say "node", as their keys do. */
+const char *bench_link_name(bench_link_class k, cli_style style);
 
 /* The line through times of at least two sizes: beta is the median of the slopes
  * between all two sizes of 64 KiB and more (of all sizes, when those are fewer than

@@ -98,7 +98,7 @@ static json_t *write_sizes(const net *b, cli_style style)
         for (size_t i = 0; i < sizes->count && l->measured; i++) {
             double bytes = (double)sizes->at[i];
 
-            cli_table_text(t, bench_link_name((bench_link_class)k));
+            cli_table_text(t, bench_link_name((bench_link_class)k, style));
             cli_table_number(t, bytes);
             bench_write_times(t, l->at[i]);
             cli_table_number(t, bytes / l->at[i].median / 1e9);
@@ -124,7 +124,7 @@ static json_t *write_links(const net *b, cli_style style)
         const bench_link *l = &b->links[k];
 
         if (!l->measured) continue;
-        cli_table_text(t, bench_link_name((bench_link_class)k));
+        cli_table_text(t, bench_link_name((bench_link_class)k, style));
         cli_table_number(t, l->pairs);
         cli_table_number(t, l->measured);
         write_spread(t, 1e6, l->alpha);
@@ -150,9 +150,11 @@ static json_t *write_training(const net *b, cli_style style)
 
     cli_table_open(t, style, training_columns);
     if (n.ranks > n.nodes)
-        write_training_link(t, "same node", n.link[TALLY_WITHIN_NODE]);
+        write_training_link(t, bench_link_name(BENCH_NODE, style),
+                            n.link[TALLY_WITHIN_NODE]);
     if (n.nodes > n.sites)
-        write_training_link(t, "other node", n.link[TALLY_BETWEEN_NODES]);
+        write_training_link(t, bench_link_name(BENCH_NETWORK, style),
+                            n.link[TALLY_BETWEEN_NODES]);
     if (n.sites > 1) write_training_link(t, "other site", n.link[TALLY_BETWEEN_SITES]);
     return cli_table_take(t);
 }
@@ -165,7 +167,7 @@ static void print_pairs(net *b)
     printf("\nhalf of the ranks to the other half, at once: %s in total\n",
            CLI_SCALED(8 * b->bisection, "bit/s"));
     for (int s = 0; s < p->sites && p->nodes > 1; s++) {
-        printf("nodes of site %d:", s);
+        printf("hosts of site %d:", s);
         for (int k = 0; k < p->nodes; k++)
             if (p->site[k] == s) printf(" %d (%s)", k, b->names[k].text);
         putchar('\n');
@@ -206,7 +208,7 @@ static void print_text(net *b)
         if (!b->links[k].measured)
             printf(
                 "no two ranks are on %s: the simulator uses its default alpha and beta for that link\n",
-                k == BENCH_NODE ? "the same node" : "different nodes");
+                k == BENCH_NODE ? "the same host" : "different hosts");
 }
 
 static void print_csv(net *b)
@@ -360,7 +362,7 @@ static const bench_topic topic = {
     .command = "tally bench net",
     .about =
         "Measures latency (alpha, seconds) and inverse bandwidth (beta, seconds per byte) by\n"
-        "ping-pong, within a node and between nodes. For each pair of hosts it adds percentiles,\n"
+        "ping-pong, within a host and between hosts. For each pair of hosts it adds percentiles,\n"
         "one-way and two-way bandwidth and the message rate. Also prints the placement of each\n"
         "rank, the sites, the slow hosts, the links that training would assume, and the --comm\n"
         "value that simulates these links, with TCP's CPU time per message and byte.\n",

@@ -10,8 +10,8 @@
 #include <stdio.h>
 
 static const cli_column columns[] = {
-    {"from",             "node",       4,   0           },
-    {"to",               "node",       4,   0           },
+    {"from",             "host",       4,   0           },
+    {"to",               "host",       4,   0           },
     {"link",             "link",       -10, 0           },
     {"latency_us",       "latency us", 10,  2           },
     {"p90_us",           "p90 us",     9,   2           },
@@ -30,9 +30,10 @@ json_t *bench_pairs_write(const link_table *links, cli_style style)
     for (const link_pair *x = links->pairs; x < links->pairs + links->count; x++) {
         cli_table_number(t, x->from);
         cli_table_number(t, x->to);
-        cli_table_text(t, x->from == x->to                             ? "same node"
-                          : links->site[x->from] == links->site[x->to] ? "other node"
-                                                                       : "other site");
+        cli_table_text(t, x->from == x->to ? bench_link_name(BENCH_NODE, style)
+                          : links->site[x->from] == links->site[x->to]
+                              ? bench_link_name(BENCH_NETWORK, style)
+                              : "other site");
         cli_table_number(t, 1e6 * x->figures.p50);
         cli_table_number(t, 1e6 * x->figures.p90);
         cli_table_number(t, 1e6 * x->figures.p99);
@@ -129,7 +130,7 @@ bench_simulation bench_simulation_of(const tally_comm *c, const link_table *t,
     if (outlier)
         snprintf(
             s.mismatch, sizeof s.mismatch,
-            "the simulation differs from the measured links, most of all between nodes %d and %d (%s and %s)",
+            "the simulation differs from the measured links, most of all between hosts %d and %d (%s and %s)",
             outlier->from, outlier->to, names[outlier->from].text,
             names[outlier->to].text);
     else if (!is_blocked(t->site, t->nodes, width) ||

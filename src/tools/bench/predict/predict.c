@@ -49,7 +49,7 @@ static tally_status measure_net(bench_predictor *b)
             OPTION,
             "%s; describe the links with --link 10gbit,25us, or start on several hosts",
             b->comm->size == 1 ? "one rank has no links to measure"
-                               : "all ranks are on one node");
+                               : "all ranks are on one host");
     TALLY_TRY(tally_network_measure_all(b->comm, &c->measured));
     c->node =
         j->ranks_per_host ? (int)j->ranks_per_host : tally_ranks_per_node(&c->measured);
@@ -126,7 +126,7 @@ static tally_status choose_ranks(bench_predictor *b)
                               *n, stages);
         if (node && *n > node && *n % node && *n != (size_t)b->clusters->measured.ranks)
             return TALLY_FAIL(
-                OPTION, "ranks=%zu is not a multiple of %zu ranks per node", *n, node);
+                OPTION, "ranks=%zu is not a multiple of %zu ranks per host", *n, node);
     }
     b->base_ranks = bench_largest_network(b, 0).nodes > 1 ? b->clusters->node : 1;
     return TALLY_OK;

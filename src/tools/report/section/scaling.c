@@ -251,7 +251,7 @@ static void write_run(report_sheet *to, const scaling *s, const report_line *of,
 static void write_table(report_page *p, const scaling *s)
 {
     static const char *const heads[] = {"run",        "series",        "#ranks",
-                                        "#nodes",     "#samples/step", "#mean ms/step",
+                                        "#hosts",     "#samples/step", "#mean ms/step",
                                         "#samples/s", "#speedup",      "#efficiency"};
 
     sheet_table_begin(&p->sheet, false, "Throughput by number of ranks",

@@ -218,7 +218,7 @@ static const char *describe_network(report_page *p, const report_run *r)
 {
     return report_format(
         p,
-        "alpha = %s s plus beta = %s s per byte between nodes, and %s s plus %s s per byte within a node",
+        "alpha = %s s plus beta = %s s per byte between hosts, and %s s plus %s s per byte within a host",
         report_run_key(r, "comm.alpha"), report_run_key(r, "comm.beta"),
         report_run_key(r, "comm.alpha_node"), report_run_key(r, "comm.beta_node"));
 }

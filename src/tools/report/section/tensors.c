@@ -165,7 +165,7 @@ tally_status report_write_tensors(report_page *p)
 
     sheet_say(s,
               "The ledger counts the bytes that all ranks sent for each tensor, "
-              "within a node and between nodes, over all steps of processes that "
+              "within a host and between hosts, over all steps of processes that "
               "exited normally. Logical: size in memory. Encoded: size after "
               "compression. Predicted: what the exchange expected to send. Sent: "
               "what was counted. For a run without a ledger (another trainer, or "

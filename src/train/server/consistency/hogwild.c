@@ -6,6 +6,6 @@ const tally_consistency_ops tally_consistency_hogwild = {
     .about =
         {.name = "hogwild",
                 .brief =
-             "Hogwild!: no server; lock-free updates of shared weights on one node", .paper = "Recht et al. 2011, Hogwild!"},
+             "Hogwild!: no server; lock-free updates of shared weights on one host", .paper = "Recht et al. 2011, Hogwild!"},
     .trainer = &tally_trainer_hogwild,
 };
