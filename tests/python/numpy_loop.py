@@ -39,7 +39,7 @@ def test_exchange_matches_by_name():
                          ("complex", {**tree(0), "b": 1j}), ("read-only", [np.ones(()), tree(0)["layer"]["w"]])):
         with raises(words):
             exchange.mean(wrong)
-    with CASE.assertWarnsRegex(UserWarning, "declared order"):
+    with raises("declared order"):
         exchange.mean([np.ones((30, 20)), np.ones(())])
     exchange.close()
 
