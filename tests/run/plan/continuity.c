@@ -29,9 +29,9 @@ typedef struct job {
 static const job jobs[] = {
     {"MLP", "digits", "mlp", false, 784, 1, 0, {700, 256, 3e5, 3, 1, 1e3}},
     {"CNN", "digits", "cnn", false, 784, 1, 0, {400, 64, 8e4, 9, 120, 1e5, .has_convolutions = true}},
-    {"GPT-2", "text:file=none", "transformer", false, 1024, 1024, 0, {1300, 768, 1.2e8, 49, 1024, 2e8, true}},
-    {"small GPT", "text:file=none", "transformer", false, 16, 16, 0, {64, 32, 2e4, 5, 16, 1e4, true}},
-    {"Llama", "text:file=none", "lm/llama3-rope", true, 256, 256, 0, {765, 576, 1.3e8, 211, 256, 5e7, true}},
+    {"GPT-2", "text:file=none", "transformer", false, 1024, 1024, 0, {1300, 768, 1.2e8, 49, 1024, 2e8, .is_transformer = true}},
+    {"small GPT", "text:file=none", "transformer", false, 16, 16, 0, {64, 32, 2e4, 5, 16, 1e4, .is_transformer = true}},
+    {"Llama", "text:file=none", "lm/llama3-rope", true, 256, 256, 0, {765, 576, 1.3e8, 211, 256, 5e7, .is_transformer = true}},
     {"ViT", "digits", "classifiers/vit", true, 15e4, 1, 0, {1500, 768, 9e7, 74, 197, 3e7, .gets_new_head = true}},
     {"table", "csv:train=none", NULL, false, 40, 1, 0, {107, 128, 2e4, 3, 1, 500}},
     {"sparse", "libsvm:train=none", NULL, false, 5e3, 1, 30, {64, 64, 3e5, 3, 1, 200, .table_width = 64}},

@@ -30,7 +30,7 @@ typedef struct job {
 /* clang-format off */
 static const job jobs[] = {
     {"digits", "resnet", {6e4, 0, 784, 10, 1, 784, .model = {400, 64, 8e5, 9, 120, 1e5, .has_convolutions = true, .norm = {64, true}}, .ranks = 8, .hosts = 8, .workers = 8}},
-    {"text:file=none", "transformer", {3e4, 0, 16, 1024, 16, 16, .model = {64, 32, 2e4, 5, 16, 1e4, true}, .ranks = 16, .hosts = 4, .workers = 16}},
+    {"text:file=none", "transformer", {3e4, 0, 16, 1024, 16, 16, .model = {64, 32, 2e4, 5, 16, 1e4, .is_transformer = true}, .ranks = 16, .hosts = 4, .workers = 16}},
 };
 
 /* clang-format on */
