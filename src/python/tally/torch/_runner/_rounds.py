@@ -135,7 +135,10 @@ class Rounds:
         if self.flat.trainer:
             if self._awaits_merge() and self.steps:
                 self.flat.step()
-            (self.flat.trainer.close if self._is_recorded else self.flat.trainer.free)()
+            if self._is_recorded:
+                self.flat.trainer.close()
+            else:
+                self.flat.trainer.free()
         for replica in self.replicas:
             replica.rounds = None
         self._holders = []
