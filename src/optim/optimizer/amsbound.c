@@ -9,13 +9,20 @@
 #include "optim/optimizer/bounds.h"
 #include "optim/optimizer/rule.h"
 
+static const tally_slot slots[] = {
+    {"m", TALLY_SHARED, TALLY_EACH_WEIGHT},
+    {"v", TALLY_SHARED, TALLY_EACH_WEIGHT},
+    {"h", TALLY_SHARED, TALLY_EACH_WEIGHT},
+    TALLY_END
+};
+
 const tally_rule_ops tally_rule_amsbound = {
     .about = {.name = "amsbound",
               .brief =
                   "AMSBound: AdaBound with the running maximum of the second moment", .paper = "arXiv:1902.09843",
               .options = tally_bounds_options,
               .options_size = sizeof(tally_bounds),
-              .slots = tally_amsgrad_slots,
+              .slots = slots,
               .brings = "rate=0.001\nprovides derived_rate adam_steps ends_as_sgd"},
     .apply = tally_bounds_apply,
 };

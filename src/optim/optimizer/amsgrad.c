@@ -45,13 +45,20 @@ static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
     return TALLY_OK;
 }
 
+static const tally_slot slots[] = {
+    {"m", TALLY_SHARED, TALLY_EACH_WEIGHT},
+    {"v", TALLY_SHARED, TALLY_EACH_WEIGHT},
+    {"h", TALLY_SHARED, TALLY_EACH_WEIGHT},
+    TALLY_END
+};
+
 const tally_rule_ops tally_rule_amsgrad = {
     .about = {.name = "amsgrad",
               .brief = "AMSGrad: Adam with the running maximum of the second moment",
               .paper = "arXiv:1904.09237",
               .options = options,
               .options_size = sizeof(tally_two_moments),
-              .slots = tally_amsgrad_slots,
+              .slots = slots,
               .brings = "rate=0.001\nprovides derived_rate adam_steps"},
     .apply = apply,
 };

@@ -73,6 +73,11 @@ static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
     return TALLY_OK;
 }
 
+static const tally_slot slots[] = {
+    {"m", TALLY_SHARED, TALLY_EACH_WEIGHT},
+    TALLY_END
+};
+
 const tally_rule_ops tally_rule_lars = {
     .about =
         {.name = "lars",
@@ -81,7 +86,7 @@ const tally_rule_ops tally_rule_lars = {
          .paper = "arXiv:1708.03888",
                 .options = options,
                 .options_size = sizeof(lars),
-                .slots = tally_momentum_slots,
+                .slots = slots,
                 .brings = "rate=10\nprovides derived_rate summed_momentum\n"
                    "provides layerwise_update"},
     .whole = true,

@@ -127,5 +127,5 @@ const tally_rule_ops tally_rule_lbfgs = {
     .asks = true,
     .open = open,
     .apply = apply,
-    .close = tally_rule_free_inner,
+    .close = tally_quasi_newton_close,
 };

@@ -43,13 +43,18 @@ static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
     return TALLY_OK;
 }
 
+static const tally_slot slots[] = {
+    {"m", TALLY_SHARED, TALLY_EACH_WEIGHT},
+    TALLY_END
+};
+
 const tally_rule_ops tally_rule_lion = {
     .about = {.name = "lion",
               .brief = "Lion: the sign of an interpolated momentum",
               .paper = "arXiv:2302.06675",
               .options = options,
               .options_size = sizeof(lion),
-              .slots = tally_momentum_slots,
+              .slots = slots,
               .brings = "rate=0.0003\nprovides derived_rate sign_steps"},
     .apply = apply,
 };

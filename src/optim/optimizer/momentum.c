@@ -102,6 +102,11 @@ static void shifted(tally_rule *r, const tally_real *restrict shift)
         m[i] += shift[i];
 }
 
+static const tally_slot slots[] = {
+    {"m", TALLY_SHARED, TALLY_EACH_WEIGHT},
+    TALLY_END
+};
+
 static const char declaration[] =
     "provides derived_rate gradient_steps momentum_sgd\n"
     "if !form=ema provides summed_momentum\n"
@@ -115,7 +120,7 @@ const tally_rule_ops tally_rule_momentum = {
               .paper = "Polyak 1964",
               .options = options,
               .options_size = sizeof(momentum),
-              .slots = tally_momentum_slots,
+              .slots = slots,
               .brings = declaration},
     .open = open,
     .apply = apply,

@@ -73,6 +73,17 @@ static const tally_option options[] = {
         "for the vote: each rank orthogonalizes its own momentum and sends the signs; the other tensors take sign steps too"),
     TALLY_END};
 
+static const tally_slot slots[] = {
+    {"m", TALLY_SHARED, TALLY_EACH_WEIGHT},
+    {"v", TALLY_SHARED, TALLY_EACH_WEIGHT},
+    TALLY_END
+};
+
+static const tally_slot slots_without_adamw[] = {
+    {"m", TALLY_SHARED, TALLY_EACH_WEIGHT},
+    TALLY_END
+};
+
 static const tally_slot slots_of_voter[] = {
     {"local_m", TALLY_PRIVATE, TALLY_EACH_WEIGHT},
     TALLY_END
@@ -356,7 +367,7 @@ static tally_status open(tally_rule *r)
     TALLY_TRY(tally_arena_check(&x->memory, "the matrices of optimizer muon"));
     if (o->tensors == HIDDEN && !o->signs) return TALLY_OK;
     tally_state_close(&r->state);
-    return tally_state_open(&r->state, o->signs ? slots_of_voter : tally_momentum_slots,
+    return tally_state_open(&r->state, o->signs ? slots_of_voter : slots_without_adamw,
                             layout);
 }
 
@@ -368,7 +379,7 @@ const tally_rule_ops tally_rule_muon = {
          .paper = "arXiv:2502.16982",
                 .options = options,
                 .options_size = sizeof(muon),
-                .slots = tally_two_moments_slots,
+                .slots = slots,
                 .brings =
              "rate=0.02\n"
              "defines method tensors\n"

@@ -62,6 +62,11 @@ static tally_status open(tally_rule *r)
     return r->inner ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for optimizer nadam");
 }
 
+static void close(tally_rule *r)
+{
+    free(r->inner);
+}
+
 /* now, ahead: what g and m weigh in the step, the rate included. */
 static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
                           tally_real *restrict w, tally_view agreed)
@@ -98,5 +103,5 @@ const tally_rule_ops tally_rule_nadam = {
               .brings = "rate=0.001\nprovides derived_rate adam_steps"},
     .open = open,
     .apply = apply,
-    .close = tally_rule_free_inner,
+    .close = close,
 };

@@ -63,6 +63,11 @@ static tally_status open(tally_rule *r)
     return r->inner ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for optimizer nesterov");
 }
 
+static void close(tally_rule *r)
+{
+    free(r->inner);
+}
+
 /* g at w + ahead m,  m <- keep m + gain g,  w <- w - step m - lead g: every form. */
 typedef struct weights {
     tally_real ahead, keep, gain, step, lead;
@@ -124,13 +129,18 @@ static void shifted(tally_rule *r, const tally_real *restrict shift)
         m[i] += shift[i];
 }
 
+static const tally_slot slots[] = {
+    {"m", TALLY_SHARED, TALLY_EACH_WEIGHT},
+    TALLY_END
+};
+
 const tally_rule_ops tally_rule_nesterov = {
     .about = {.name = "nesterov",
               .brief = "SGD with Nesterov momentum, in four formulations",
               .paper = "Nesterov 1983; Sutskever et al. 2013",
               .options = options,
               .options_size = sizeof(nesterov),
-              .slots = tally_momentum_slots,
+              .slots = slots,
               .brings = "provides derived_rate gradient_steps momentum_sgd\n"
                         "if !form=ema provides summed_momentum\n"
                         "defines method form\n"
@@ -139,6 +149,6 @@ const tally_rule_ops tally_rule_nesterov = {
     .open = open,
     .place = place,
     .apply = apply,
-    .close = tally_rule_free_inner,
+    .close = close,
     .shifted = shifted,
 };

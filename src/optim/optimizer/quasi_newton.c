@@ -40,6 +40,11 @@ tally_status tally_quasi_newton_open(tally_rule *r)
                       r->ops->about.name);
 }
 
+void tally_quasi_newton_close(tally_rule *r)
+{
+    free(r->inner);
+}
+
 static tally_status evaluate(void *context, double t, double *f, double *slope)
 {
     line_state *x = context;

@@ -33,6 +33,7 @@ typedef struct tally_quasi_newton {
     }
 
 tally_status tally_quasi_newton_open(tally_rule *r);
+void tally_quasi_newton_close(tally_rule *r);
 
 /* One step from w, whose gradient is g. */
 tally_status tally_quasi_newton_apply(tally_rule *r, const tally_step *t,

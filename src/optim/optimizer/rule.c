@@ -8,7 +8,6 @@
 #include "kernels/vector/ranges.h"
 
 #include <assert.h>
-#include <stdlib.h>
 
 static const tally_about *const *const compiled[] = TALLY_EACH_ISA(tally_rule_members);
 
@@ -17,18 +16,6 @@ const tally_family tally_rule_family = {
     .flag = "--rule",
     .brief = "updates the weights from the aggregated gradient",
     .members = tally_rule_members,
-};
-
-const tally_slot tally_momentum_slots[] = {
-    {"m", TALLY_SHARED, TALLY_EACH_WEIGHT},
-    TALLY_END
-};
-
-const tally_slot tally_amsgrad_slots[] = {
-    {"m", TALLY_SHARED, TALLY_EACH_WEIGHT},
-    {"v", TALLY_SHARED, TALLY_EACH_WEIGHT},
-    {"h", TALLY_SHARED, TALLY_EACH_WEIGHT},
-    TALLY_END
 };
 
 tally_status tally_register_rule(const tally_rule_ops *ops)
@@ -58,11 +45,6 @@ void tally_rule_close(tally_rule *r)
     tally_state_close(&r->state);
     if (r->ops) tally_options_close(&r->ops->about, r->options);
     *r = (tally_rule){0};
-}
-
-void tally_rule_free_inner(tally_rule *r)
-{
-    free(r->inner);
 }
 
 tally_status tally_rule_start(tally_rule *r, tally_real *w)

@@ -23,12 +23,6 @@ tally_status tally_rule_share(tally_rule_update *apply, tally_rule *r,
                               const tally_step *t, tally_span s, tally_real *w,
                               tally_view agreed);
 
-/* The slot "m", and the slots "m", "v" and "h", which all ranks have in common. */
-extern const tally_slot tally_momentum_slots[], tally_amsgrad_slots[];
-
-/* The `close` of a rule whose r->inner is one allocation. */
-void tally_rule_free_inner(tally_rule *r);
-
 /* Whether disjoint spans can be updated at the same time. */
 bool tally_rule_is_elementwise(const tally_rule *r);
 

@@ -81,5 +81,5 @@ const tally_rule_ops tally_rule_sr1 = {
     .asks = true,
     .open = tally_dense_open,
     .apply = apply,
-    .close = tally_rule_free_inner,
+    .close = tally_quasi_newton_close,
 };

@@ -52,6 +52,11 @@ static tally_status open(tally_rule *r)
     return TALLY_FAIL(MEMORY, "no memory for optimizer third_order");
 }
 
+static void close(tally_rule *r)
+{
+    free(r->inner);
+}
+
 /* One search for an escape direction. */
 typedef struct search {
     const third_order *o;
@@ -210,5 +215,5 @@ const tally_rule_ops tally_rule_third_order = {
     .asks = true,
     .open = open,
     .apply = apply,
-    .close = tally_rule_free_inner,
+    .close = close,
 };

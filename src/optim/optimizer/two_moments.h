@@ -29,7 +29,8 @@ typedef struct tally_two_moments {
                  "weight of the first moment in the update, as in QHAdam; the "        \
                  "current gradient has the rest; default: 1")
 
-/* Slots "m" and "v", for an optimizer's table. */
+/* Slots "m" and "v" with the meaning that they have in Adam.  A resume keeps the state between
+ * optimizers that point to one table, so equal names are no reason to share it. */
 extern const tally_slot tally_two_moments_slots[];
 
 /* The coefficients of one step.  step: the learning rate with the bias correction of m;

@@ -118,6 +118,10 @@ def check_messages() -> None:
     assert "--consistency" not in train(f"{copy()} {HOSTS} --strategy allreduce")["said"]
     begin("--warmup 0")
     assert "learn almost nothing" not in train(f"{copy()} --optimizer lion --steps 41 --lr 1e-4")["said"]
+    for old, new, keeps_state in (("adam", "adamw", True), ("momentum", "lion", False), ("muon", "adam", False)):
+        begin(f"--optimizer {old}")
+        said = train(f"{copy()} --optimizer {new}")["said"]
+        assert ("and so does all state" in said) == keeps_state, said
 
 
 def check_problems() -> None:
