@@ -152,7 +152,7 @@ double server_needed_rounds(bool is_transformer)
 }
 
 /* The update of a row server or of a buffered one has the batch size of a synchronous step, and is
- * one or two steps late. */
+ * one or two steps late.  That lowers the limit of stability, but adds no noise. */
 static void adapt_to_consistency(recipe *r)
 {
     if (r->has[CAP_update_per_push] || r->has[CAP_shared_weights])
@@ -168,7 +168,7 @@ static void adapt_to_consistency(recipe *r)
         return;
     else if (r->has[CAP_asynchronous_rounds])
         adapt_to_delayed_rounds(r);
-    else if (r->has[CAP_buffered_pushes])
+    else if (r->has[CAP_buffered_pushes] && !r->is_noise_limited)
         recipe_scale_rate(r, STALE_RATE_SHARE, "stale gradients");
     else if (r->has[CAP_sharded_table])
         recipe_set_momentum(r, SHORT_BETA1, "less momentum, since gradients are stale");

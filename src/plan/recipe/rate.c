@@ -115,7 +115,8 @@ static void set_network_rate(recipe *r)
 }
 
 /* Clipping bounds a step of SGD.  The other optimizers set the size of their steps by the weights or by
- * earlier gradients, so their declared rate suits any width. */
+ * earlier gradients, so their declared rate suits any width.  SGD gets its declared rate too if an update
+ * is the gradient of one worker, whose noise does not fall with the global batch. */
 static void set_own_rate(recipe *r)
 {
     const double declared = plan_declared_rate(plan_choice(r, "rule")->member);
@@ -123,11 +124,8 @@ static void set_own_rate(recipe *r)
     const double min_steps =
         r->has[CAP_multiplicative_steps] ? NEEDED_STEPS : AMPLE_STEPS;
 
-    if (r->has[CAP_gradient_steps] && r->has[CAP_selects_one_vector]) {
-        recipe_set_rate(r, declared, "%g for the gradient of one worker", declared);
-        return;
-    }
-    if (r->has[CAP_gradient_steps])
+    r->is_noise_limited = r->has[CAP_gradient_steps] && r->has[CAP_selects_one_vector];
+    if (r->has[CAP_gradient_steps] && !r->is_noise_limited)
         recipe_set_rate(r, 1, "1 for a clipped gradient");
     else
         recipe_set_rate(r, PEAK_RATE_FACTOR * declared, "%g x the optimizer's %g",
@@ -135,7 +133,9 @@ static void set_own_rate(recipe *r)
     recipe_scale_rate(
         r, sqrt(AMPLE_STEPS / recipe_clamp(count_steps(r), min_steps, MAX_RATE_STEPS)),
         "the length of the run");
-    if (r->has[CAP_gradient_steps] || r->has[CAP_summed_momentum]) scale_for_batch(r);
+    if ((r->has[CAP_gradient_steps] || r->has[CAP_summed_momentum]) &&
+        !r->is_noise_limited)
+        scale_for_batch(r);
 }
 
 /* ---- published models ---- */

@@ -31,6 +31,7 @@ typedef struct recipe {
     double workers, hosts, weights;
     bool learns_attention; /* the model is a transformer with random weights */
     bool is_step_limited;  /* scaling_is_step_limited, for the corrections */
+    bool is_noise_limited; /* noise limits the rate before stability does */
     bool keeps_batch;      /* of all-reduce, to compare with it */
     bool overrides_keys;   /* given ones too, to see what the rules derive */
     double steps, global_batch;

@@ -127,6 +127,14 @@ class Methods(unittest.TestCase):
         for rule, accuracy in ("median", 0.7), ("krum:f=3", 0.55):
             self.assertGreater(train(f"{job} --aggregate {rule}")["test_accuracy"], accuracy, rule)
 
+    def test_sgd_learns_under_krum_in_a_short_run(self):
+        job = "--data digits --model mlp:hidden=32 --batch-size 8 --epochs 3 --aggregate krum:f=1"
+        server = "--strategy async --comm sim:ranks=8"
+        for optimizer, method in itertools.product(("sgd", "momentum"),
+                                                   ("--comm sim:ranks=7", server, f"{server} --attack nan:ranks=5")):
+            flags = f"{job} --optimizer {optimizer} {method}"
+            self.assertGreater(train(flags)["test_accuracy"], 0.75, flags)
+
     def test_the_vote_follows_the_samples_of_private_files(self):
         Path("own.csv").write_text("x,y\n" + "".join(f"{i},{'ab'[i % 2]}\n" for i in range(100)), encoding="utf-8")
         job = "--data own.csv --label y --shards local --comm sim:ranks=2"
