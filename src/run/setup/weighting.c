@@ -58,8 +58,9 @@ static void choose_for_shards(const tally_run *run, batch_weighting *w)
                         tally_selection_has(s, "signs_only")) &&
                        !tally_selection_has(s, "estimator") &&
                        !tally_selection_has(s, "federated_rounds");
-    w->mix_weighs_shards = tally_selection_has(s, "averaged_rounds") ||
-                           tally_selection_has(s, "weighted_updates");
+    w->weighs_updates = w->weighs_shards && tally_selection_has(s, "weighted_updates");
+    w->mix_weighs_shards =
+        w->weighs_updates || tally_selection_has(s, "averaged_rounds");
 }
 
 tally_status run_choose_weighting(tally_run *run)

@@ -19,6 +19,7 @@ typedef struct batch_weighting {
 
     bool weighs_shards;     /* by their sizes */
     bool mix_weighs_shards; /* so local gradients do not */
+    bool weighs_updates;    /* each worker's own, and not the mean of a round */
 } batch_weighting;
 
 /* The samples of worker `part` in a step; their indices are written to `rows`.

@@ -74,6 +74,12 @@ def unequal_shards_with_adam():
         assert abs(1 / (1 + math.exp(common - rare)) - 0.1) < 0.02, (method, common, rare)
 
 
+def constraints_on_unequal_shards():
+    job = "--data digits --model softmax --steps 60 --shards sizes:alpha=0.1 --prox box:least=-0.05,most=0.05"
+    for method in "--mix gossip", "--mix gossip:method=combine", f"{SERVER} --consistency easgd":
+        assert max(map(abs, saved(f"{job} {method}", 8)["dense1.weight"])) < 0.0501, method
+
+
 def signs_of_rounds():
     for method in "--mix outer --exchange vote", "--strategy diloco --exchange vote", "--mix outer --aggregate majority":
         assert train(f"--data digits {method}")["test_accuracy"] > 0.8, method
@@ -175,6 +181,6 @@ def resuming():
     assert train("--resume copy --steps 12")["final_model_xxh3"] == expected
 
 
-for check in (class_weights, unequal_shards, unequal_shards_with_adam, signs_of_rounds, resumed_rounds, tokens,
-              batch_statistics, batch_statistics_of_stages, warnings, resuming):
+for check in (class_weights, unequal_shards, unequal_shards_with_adam, constraints_on_unequal_shards, signs_of_rounds,
+              resumed_rounds, tokens, batch_statistics, batch_statistics_of_stages, warnings, resuming):
     check()

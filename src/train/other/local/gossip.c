@@ -11,19 +11,16 @@
  * communicate only where the run logs or saves: the mean of the weights is evaluated
  * and saved, and the metric mix/distance is the distance of the ranks from it.
  *
- * On shards of unequal size, a rank's step is scaled by the size of its shard over the mean size: an
- * adaptive optimizer would cancel that weight on the gradients.  Gradient tracking averages the gradients
- * before the optimizer, so there they have the weight.
+ * On shards of unequal size, local.c scales a rank's learning rate by the size of its shard over the mean
+ * size.  Gradient tracking averages the gradients before the optimizer, so there they have the weight.
  *
  * With --groups, the nodes of the graph are groups, whose ranks sum their gradients.  A group's first
  * rank gossips, and passes the weights on to the others. */
 
 #include "comm/collective/blocking.h"
 #include "comm/tags.h"
-#include "data/shards.h"
 #include "parallel/attack/attack.h"
 #include "parallel/plugin/context.h"
-#include "train/common/batch.h"
 #include "train/common/cost.h"
 #include "train/common/learner/byzantine.h"
 #include "train/other/local/gossip/method.h"
@@ -86,26 +83,13 @@ static tally_status open_messages(tally_mix *m, gossiper *o)
                                 o->method->weigh, most);
 }
 
-static bool weighs_steps(const tally_learner *l)
-{
-    return l->weighting && l->weighting->weighs_shards &&
-           l->weighting->mix_weighs_shards;
-}
-
-static bool is_attacked(const tally_learner *l)
-{
-    return l->attack && l->attack->ops->lie;
-}
-
 /* The attack applies to a rank's messages instead of its gradients. */
-static tally_status open_step_copy(tally_mix *m, gossiper *o)
+static tally_status open_attack(tally_learner *l, gossiper *o)
 {
-    if (is_attacked(m->terms.learner))
-        byzantine_defer(m->terms.learner);
-    else if (!tally_sampler_is_partitioned(m->terms.sampler))
-        return TALLY_OK;
+    if (!l->attack || !l->attack->ops->lie) return TALLY_OK;
+    byzantine_defer(l);
     o->before = tally_arena_allocate(&o->memory, o->length, sizeof *o->before);
-    return tally_arena_check(&o->memory, "a copy of %zu weights", o->length);
+    return tally_arena_check(&o->memory, "an attack on %zu weights", o->length);
 }
 
 static tally_status open(tally_mix *m)
@@ -122,7 +106,7 @@ static tally_status open(tally_mix *m)
     TALLY_TRY(gossip_graph_open(&o->graph, (gossip_shape)g->graph, g->file,
                                 o->method == &gossip_push_sum, m->comm->size));
     TALLY_TRY(open_messages(m, o));
-    TALLY_TRY(open_step_copy(m, o));
+    TALLY_TRY(open_attack(m->terms.learner, o));
     for (size_t k = 0; k < o->method->vectors; k++) {
         TALLY_TRY(tally_state_resize(&m->state, k, o->length + 1));
         o->vector[k] = m->state.at[k];
@@ -174,19 +158,11 @@ static tally_status steer(tally_mix *m, const tally_step *t, tally_real *w,
 {
     gossiper *o = m->inner;
 
-    if (o->method->steer && gossips(m))
-        TALLY_TRY(
-            o->method->steer(o, m->terms.learner->optimizer_start + t->number, w, g));
     if (o->before) memcpy(o->before, w, o->length * sizeof *w);
-    return TALLY_OK;
-}
-
-static void weigh_step(const tally_mix *m, const gossiper *o, tally_real *w)
-{
-    const tally_real weight = (tally_real)(m->mine * m->comm->size / m->all);
-
-    for (size_t i = 0; i < o->length; i++)
-        w[i] += (weight - 1) * (w[i] - o->before[i]);
+    return o->method->steer && gossips(m)
+               ? o->method->steer(o, m->terms.learner->optimizer_start + t->number, w,
+                                  g)
+               : TALLY_OK;
 }
 
 /* A Byzantine rank sends the weights after a step that the attack has falsified, and
@@ -212,9 +188,7 @@ static tally_status mix(tally_mix *m, uint64_t step, tally_real *w)
 
     o->sent = w;
     o->is_last = step == m->terms.steps;
-    if (weighs_steps(m->terms.learner)) weigh_step(m, o, w);
-    if (is_attacked(m->terms.learner))
-        TALLY_TRY(falsify(o, m->terms.learner->attack, step, w));
+    if (o->before) TALLY_TRY(falsify(o, m->terms.learner->attack, step, w));
     if (gossips(m)) TALLY_TRY(o->method->mix(o, step, w));
     return m->group ? pass_on(m->group, w, o->length) : TALLY_OK;
 }

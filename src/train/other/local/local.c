@@ -77,16 +77,29 @@ static tally_status compute_gradient(local_loop *local)
     return TALLY_OK;
 }
 
+/* The size of a shard scales the learning rate.  An adaptive optimizer would cancel a weight on the
+ * gradient, and a step that is lengthened afterwards would violate the constraint of a prox. */
+static tally_step weighted_step(const train_loop *l)
+{
+    const batch_weighting *weighting = l->learner->weighting;
+    tally_step t = l->t;
+
+    if (weighting && weighting->weighs_updates)
+        t.rate *= l->mix->mine * l->mix->comm->size / l->mix->all;
+    return t;
+}
+
 static tally_status update(train_loop *l)
 {
+    const tally_step t = weighted_step(l);
     tally_learner *learner = l->learner;
     const tally_span all = {0, learner->f->layout.length};
     tally_view v = {0};
 
     if (l->mix->ops->steer)
-        TALLY_TRY(l->mix->ops->steer(l->mix, &l->t, learner->w, learner->g));
-    TALLY_TRY(tally_learner_propose(learner, &l->t, all, &v));
-    return tally_learner_apply(learner, &l->t, all, v);
+        TALLY_TRY(l->mix->ops->steer(l->mix, &t, learner->w, learner->g));
+    TALLY_TRY(tally_learner_propose(learner, &t, all, &v));
+    return tally_learner_apply(learner, &t, all, v);
 }
 
 /* Where a hop takes time, the reports travel beside the mix's messages.  Elsewhere they go

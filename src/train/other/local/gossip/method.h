@@ -25,9 +25,8 @@ typedef struct gossiper {
     double f, tau;     /* of clipped; NAN: the defaults */
     /* What adapt and clipped send in a step: the weights, or what an attack makes of them. */
     const tally_real *sent;
-    tally_real
-        *before;  /* the weights before the step; NULL without an attack or shards */
-    bool is_last; /* the current step ends the run */
+    tally_real *before; /* the weights before the step; NULL without an attack */
+    bool is_last;       /* the current step ends the run */
     tally_arena memory; /* owns `before`, `inner` and the messages' arrays */
     void *inner;        /* a method's own */
 } gossiper;
