@@ -127,9 +127,10 @@ other_kernels() {
     write_other_ssh
     training=(--data digits --model mlp:hidden=64 --batch-size 8 --schedule constant --strategy powersgd
         --reproducible=false)
-    remote_shell=$work/ssh start 1 2
+    remote_shell=$work/ssh start 1 3
+    await has_saved 3 100 # by then the ranks have compared their weights
     grep -q "warning: host .* may not be bit-identical" "$work/err" || fail "no warning about the kernels"
-    grep -q "10.77.0.3 is excluded: its matrix kernels" "$work/err" || fail "no cause: $(tail -n 8 "$work/err")"
+    ! grep "is excluded: its matrix kernels" "$work/err" || fail "PowerSGD's weights differ between the hosts"
     kill -TERM "$job"
     wait "$job"
 }
