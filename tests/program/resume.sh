@@ -61,7 +61,7 @@ expect 8 "or the nearest below, with --batch-size 21 --accumulate 1" ranks 3 tra
 cp -r "$work/run" "$work/nearest"
 expect 0 "changes from 64 to 63" ranks 3 train --resume "$work/nearest" --batch-size 21 --accumulate 1
 expect 8 "resume with --validate 0" ranks 2 train --resume "$work/run" --validate 9
-ranks 1 train --resume "$work/run" --batch 64 --epochs 2 --json >"$work/out" 2>"$work/err" ||
+ranks 1 train --resume "$work/run" --comm auto --batch 64 --epochs 2 --json >"$work/out" 2>"$work/err" ||
     fail "resume on one rank: $(cat "$work/err")"
 grep -q '"steps":46,' "$work/out" || fail "two epochs on one rank: $(cat "$work/out")"
 ranks 1 train --resume "$work/run" --json 2>"$work/err" >"$work/out" || fail "resume of what is done"
