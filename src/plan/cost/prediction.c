@@ -66,16 +66,20 @@ double auto_evaluation_seconds(const workload *w, const tally_network *net,
            (count * EVALUATION_HOPS + END_HOPS) * latency(net);
 }
 
+static bool has_unequal_shares(const auto_conditions *c, const auto_plan *plan)
+{
+    return plan->balances || (plan->hosts == auto_count_hosts(c) &&
+                              c->speeds.given > 0 && !auto_has_servers(plan->method));
+}
+
 double auto_relative_time(const auto_conditions *c, const auto_plan *plan)
 {
     const int ranks = auto_network_on(c, plan->hosts).ranks;
     const int servers = plan->servers > 0 ? plan->servers : 0;
     double slowest = 0, speed = 0;
 
-    if (plan->balances) return c->speeds.balanced;
-    if (ranks == c->job.network.ranks && c->speeds.given > 0 &&
-        !auto_has_servers(plan->method))
-        return c->speeds.given;
+    if (has_unequal_shares(c, plan))
+        return plan->balances ? c->speeds.balanced : c->speeds.given;
     if (!c->times || !c->comm) return 1;
     for (int r = servers; r < c->comm->size; r++) {
         if (!subset_contains(c->comm, ranks, r)) continue;
@@ -218,6 +222,24 @@ static void scale_server_job(const auto_conditions *c, const auto_plan *plan,
     job->pass *= server_time;
 }
 
+/* The slowest replica that takes part sets the time of the exchange and the update.  A smaller share of
+ * the batch does not shorten them. */
+static void scale_synchronous_job(const auto_conditions *c, const auto_plan *plan,
+                                  cost_job *job)
+{
+    const workload *slowest = &c->timings.load;
+    const double time = auto_relative_time(c, plan);
+
+    if (has_unequal_shares(c, plan)) {
+        job->compute += (1 - time) *
+                        (slowest->per_batch + fmin(slowest->update, c->timings.update));
+        job->update = c->timings.update;
+        return;
+    }
+    job->work *= fmax(time, 1 - c->speeds.max_saving);
+    job->pass *= fmax(time, 1 - c->speeds.max_saving);
+}
+
 void auto_predict(const auto_conditions *c, const tally_config *o, auto_plan *plan)
 {
     const auto_method *method = &auto_methods[plan->method];
@@ -246,6 +268,7 @@ void auto_predict(const auto_conditions *c, const tally_config *o, auto_plan *pl
     job.compute = workload_step(&w, filled * plan->micro_batch,
                                 plan->global_batch / workers / plan->micro_batch);
     job.update *= time;
+    if (!has_servers) scale_synchronous_job(c, plan, &job);
     if (has_servers && c->times && c->comm) scale_server_job(c, plan, time, &job);
     plan->compute = job.compute;
     plan->step_seconds = step_seconds(job);

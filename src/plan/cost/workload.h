@@ -12,6 +12,8 @@ typedef struct auto_speeds {
     double balanced; /* with --balance added */
     double waiting;  /* what a synchronous step adds, since step times vary */
     bool differ;     /* by more than noise, between replicas or between steps */
+    /* The time of a pass over the weights that the fastest CPU saves, relative to the slowest's. */
+    double max_saving;
 } auto_speeds;
 
 /* The share of steps that took much longer than usual, and what they add to the mean, in usual steps. */

@@ -109,6 +109,10 @@ first=$(seconds)
 train "${wide[@]}" --comm sim:ranks=8,speeds=0.1x0.1x0.1x0.1x1x1x1x1
 holds "seconds < 1.8 * $first and min(w['rank'] for w in workers) > 3"
 
+# Balancing does not shorten the update and the compression on a slow host, so it is no gain for a small model.
+train "${wide[@]::4}" --epochs 4 --precision float --strategy auto --comm sim:ranks=8,speeds=0.1x1x1x1x1x1x1x1
+holds "'--balance' not in auto['flags'] and seconds < 2 * auto['expected_seconds']"
+
 # ---- jitter ----
 
 # The few steps of a trial show frequent delays, but not rare ones.
