@@ -222,8 +222,9 @@ static void scale_server_job(const auto_conditions *c, const auto_plan *plan,
     job->pass *= server_time;
 }
 
-/* The slowest replica that takes part sets the time of the exchange and the update.  A smaller share of
- * the batch does not shorten them. */
+/* The slowest replica that takes part sets the time of the compression and the update.  A smaller share
+ * of the batch does not shorten them.  The workload's update may include delays, and the timed one all
+ * rows of a table, so the shorter of them counts. */
 static void scale_synchronous_job(const auto_conditions *c, const auto_plan *plan,
                                   cost_job *job)
 {
@@ -272,8 +273,9 @@ void auto_predict(const auto_conditions *c, const tally_config *o, auto_plan *pl
     if (has_servers && c->times && c->comm) scale_server_job(c, plan, time, &job);
     plan->compute = job.compute;
     plan->step_seconds = step_seconds(job);
-    plan->step_seconds += auto_orthogonalization_seconds(&w, time * c->timings.flop,
-                                                         &job, method->is_local);
+    plan->step_seconds += auto_orthogonalization_seconds(
+        &w, (has_unequal_shares(c, plan) ? 1 : time) * c->timings.flop, &job,
+        method->is_local);
     if (isinf(plan->step_seconds)) return;
     plan->step_factor = auto_step_factor(method, workers, plan->rounds, planned);
     /* Coarse messages delay the start from random weights by about the steps of the shortest run. */

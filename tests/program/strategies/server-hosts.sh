@@ -112,6 +112,9 @@ holds "seconds < 1.8 * $first and min(w['rank'] for w in workers) > 3"
 # Balancing does not shorten the update and the compression on a slow host, so it is no gain for a small model.
 train "${wide[@]::4}" --epochs 4 --precision float --strategy auto --comm sim:ranks=8,speeds=0.1x1x1x1x1x1x1x1
 holds "'--balance' not in auto['flags'] and seconds < 2 * auto['expected_seconds']"
+train --data digits --model mlp:hidden=64x64 --optimizer muon --epochs 2 --precision float --trainer.flops 1e8 \
+    --strategy auto --batch-shares 1x8x8x8 --comm sim:ranks=4,speeds=0.1x1x1x1
+holds "0.7 < auto['expected_seconds'] / seconds < 1.3"
 
 # ---- jitter ----
 
