@@ -34,7 +34,8 @@ enum { OPTIONS_MOST = TALLY_OPTIONS_MOST, VALUE_MOST = 160 };
 typedef struct identity {
     uint64_t version, build, plugins, options, layout, weights, data, rows;
     uint64_t start; /* of the weights that --start has read; 0: none */
-    int64_t rank;   /* in the job */
+    /* From the rank in the run to that in the job.  The gather sends equal records only once. */
+    int64_t rank_offset;
     char host[64];
 } identity;
 
@@ -44,7 +45,7 @@ static void describe_program(const tally_comm *c, identity *mine)
 
     memset(mine, 0, sizeof *mine);
     mine->version = XXH3_64bits(version, sizeof version);
-    mine->rank = tally_job_rank(c, c->rank);
+    mine->rank_offset = tally_job_rank(c, c->rank) - c->rank;
     mine->build = tally_build_id();
     mine->plugins = plugins_hash();
     gethostname(mine->host, sizeof mine->host - 1);
@@ -77,7 +78,7 @@ static const char *name_rank(const identity *all, int r, int other, char text[96
 {
     bool apart = strcmp(all[r].host, all[other].host) != 0;
 
-    snprintf(text, 96, "rank %d%s%s", (int)all[r].rank, apart ? " on " : "",
+    snprintf(text, 96, "rank %d%s%s", r + (int)all[r].rank_offset, apart ? " on " : "",
              apart ? all[r].host : "");
     return text;
 }
