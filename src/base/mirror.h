@@ -11,6 +11,9 @@
 
 #define TALLY_SYNC_ROOT "TALLY_SYNC_ROOT"
 
+/* Set for every rank of such a job, also on the launching host, which has no ROOT. */
+#define TALLY_SYNC_RANK "TALLY_SYNC_RANK"
+
 /* The path on this host, in the buffer.  Returns text itself unless it is an absolute path whose
  * first folder is in the mirror. */
 const char *tally_mirror_path(const char *text, char buffer[TALLY_PATH_MOST]);

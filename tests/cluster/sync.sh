@@ -48,6 +48,13 @@ launch 0 --host desk,b -n 2 train run.ini --steps 4 --output ../runs/a --json
 said 1 "host b: up to date"
 same_weights run.ini --ranks 2 --steps 4
 
+# The launching host takes part in a resume, and in going back to an earlier checkpoint.
+small=(--data digits --model linear --threads 1 --schedule constant)
+launch 0 --host desk,b -n 2 train "${small[@]}" --steps 4 --checkpoint-every 2 --keep 4 --output ../runs/mixed
+launch 0 --host desk,b -n 2 train --resume ../runs/mixed --steps 6
+launch 0 --host b,desk -n 2 train --resume ../runs/mixed/checkpoints/step-000000000002 --steps 5 --json
+[[ $(field steps <"$work/out") == 5 ]] || fail "the run has not continued to step 5"
+
 # The results of a launcher that was killed are fetched by the next one.
 endless=(train --data digits --model linear --threads 1 --steps 100000 --trainer.nap 0.05 --checkpoint-every 2 --output b)
 alice sh -c 'echo $$ >pid; exec "$@"' - tally launch --sync "${two[@]}" "${endless[@]}" 2>"$work/err-killed" &

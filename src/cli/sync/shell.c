@@ -231,6 +231,7 @@ void sync_rank_command(command_line *c)
     command_add_split(c, "/bin/sh -c");
     command_add(
         c,
+        "export TALLY_SYNC_RANK=1; "
         "%s[ -z \"$TALLY_SYNC_ROOT\" ] || exec \"$TALLY_SYNC_PROGRAM\" launch --sync-rank \"$@\"; cd \"$0\" && exec \"$@\"",
         getenv(ELASTIC_LAUNCH)
             ? "[ -n \"$TALLY_SYNC_ROOT\" ] || eval \"$" LOCAL_PROLOGUE "\"; "

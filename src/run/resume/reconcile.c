@@ -51,7 +51,7 @@ typedef struct request {
 
 bool reconcile_is_needed(void)
 {
-    return !supervision_find().launch && !getenv(TALLY_SYNC_ROOT);
+    return !supervision_find().launch && !getenv(TALLY_SYNC_RANK);
 }
 
 /* ---- the choice, on disk 0 ---- */

@@ -139,7 +139,7 @@ bool resume_point_is_pending(const resume_point *p, const json_t *current)
 {
     const json_t *record = json_object_get(current, REWIND_KEY);
 
-    if (record && (supervision_find().launch || getenv(TALLY_SYNC_ROOT))) return false;
+    if (record && (supervision_find().launch || getenv(TALLY_SYNC_RANK))) return false;
     return p->command && !rewind_is_repeated(record, p->command, p->changes_folder);
 }
 
