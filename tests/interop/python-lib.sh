@@ -20,17 +20,20 @@ use_package() { export TALLY_LIBRARY=$LIBRARY PYTHONPATH=$root/src/python; }
 # with_full_exit COMMAND...: Python finalizes all objects at exit, as a user's does; see tests/python/startup.py.
 with_full_exit() { TALLY_TEST_QUICK_PYTHON=0 "$@"; }
 
-# program RANKS NAME ARGUMENTS: tests/python/NAME.py under mpirun; its output is in $work/out.
-program() {
-    local n=$1 name=$2
-    shift 2
-    MEETING=$work/meeting.$n timeout 300 $MPIEXEC -n "$n" "$python" "$root/tests/python/$name.py" "$@" \
-        >"$work/out" 2>&1
+# captured COMMAND...: $work/out gets its standard output, and then its standard error.  In one stream, mpirun may put
+# a message into the middle of a line.
+captured() {
+    local code=0
+
+    timeout 300 "$@" >"$work/out" 2>"$work/out.stderr" || code=$?
+    cat "$work/out.stderr" >>"$work/out"
+    return "$code"
 }
 
+# program RANKS NAME ARGUMENTS: tests/python/NAME.py under mpirun; its output is in $work/out.
+# shellcheck disable=SC2086 # MPIEXEC has options
+program() { MEETING=$work/meeting.$1 captured $MPIEXEC -n "$1" "$python" "$root/tests/python/$2.py" "${@:3}"; }
+
 # runner RANKS ARGUMENTS: python -m tally.torch under mpirun; its output is in $work/out.
-runner() {
-    local n=$1
-    shift
-    timeout 300 $MPIEXEC -n "$n" "$python" -m tally.torch "$@" >"$work/out" 2>&1
-}
+# shellcheck disable=SC2086 # likewise
+runner() { captured $MPIEXEC -n "$1" "$python" -m tally.torch "${@:2}"; }
