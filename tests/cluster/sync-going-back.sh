@@ -34,4 +34,15 @@ for step in 0 10; do
     said $((step > 0)) "resumed from step"
 done
 has_steps both "10 20"
+
+# The launcher cannot see what a program resumes, so its ranks go back themselves, also a second time.
+launch 0 "${hosts[@]}" train "${training[@]}" --steps 40 --output own
+for step in 30 20; do
+    launch 0 "${hosts[@]}" sh -c 'exec "$0" train --resume "$1/checkpoints/step-0000000000$2" --steps 30' \
+        $home/venv/bin/tally own $step
+    said 1 "resumed from step $step"
+done
+has_steps own "20 30"
+has_steps own/abandoned-1 40
+has_steps own/abandoned-2 30
 finish

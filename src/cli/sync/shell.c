@@ -224,15 +224,16 @@ void sync_redirect(command_line *c, size_t first)
 }
 
 /* MPICH starts all ranks in /, since it insists on a directory that every host has. */
-void sync_rank_command(command_line *c)
+void sync_rank_command(command_line *c, bool trains)
 {
     char here[TALLY_PATH_MOST];
 
     command_add_split(c, "/bin/sh -c");
     command_add(
         c,
-        "export TALLY_SYNC_RANK=1; "
+        "export TALLY_SYNC_RANK=%s; "
         "%s[ -z \"$TALLY_SYNC_ROOT\" ] || exec \"$TALLY_SYNC_PROGRAM\" launch --sync-rank \"$@\"; cd \"$0\" && exec \"$@\"",
+        trains ? "train" : "program",
         getenv(ELASTIC_LAUNCH)
             ? "[ -n \"$TALLY_SYNC_ROOT\" ] || eval \"$" LOCAL_PROLOGUE "\"; "
             : "");

@@ -82,7 +82,7 @@ void sync_redirect(command_line *c, size_t first);
 void sync_translate(command_line *c, size_t first);
 
 /* Appends what precedes the command of each rank. */
-void sync_rank_command(command_line *c);
+void sync_rank_command(command_line *c, bool trains);
 
 /* The internal command `tally launch --sync-pipe HOST`, which is the remote shell of rsync. */
 tally_status sync_pipe(char *const *words, int *code);

@@ -134,12 +134,20 @@ tally_status resume_point_mark(const resume_point *p, settings *request)
     return tally_settings_set(request, "out", tally_mirror_original(p->folder));
 }
 
-/* --elastic and --sync go back before they start the ranks, which may get other arguments. */
+/* --elastic and --sync go back before they start tally train, which may get other arguments.  The
+ * ranks of another program go back themselves. */
+static bool launcher_goes_back(void)
+{
+    const char *sync = getenv(TALLY_SYNC_RANK);
+
+    return supervision_find().launch || (sync && strcmp(sync, "train") == 0);
+}
+
 bool resume_point_is_pending(const resume_point *p, const json_t *current)
 {
     const json_t *record = json_object_get(current, REWIND_KEY);
 
-    if (record && (supervision_find().launch || getenv(TALLY_SYNC_RANK))) return false;
+    if (record && launcher_goes_back()) return false;
     return p->command && !rewind_is_repeated(record, p->command, p->changes_folder);
 }
 
