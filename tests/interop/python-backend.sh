@@ -50,7 +50,7 @@ says "HAVE NO EFFECT"
 says "is not recorded"
 [[ -s $work/recorded/model-2/manifest.json ]] || fail "a float64 model has no run folder"
 
-runner 2 --stall-timeout 0.2 "$programs/failures.py" late "$work/out"
+runner 2 --stall-timeout 0.2 "$programs/failures.py" late "$work/out.stderr"
 expect_failure 6
 says "rank 1 has not.*all_reduce of 40 bytes"
 says "rank 1 has exited, but rank 0 needs it for all_reduce"

@@ -21,7 +21,7 @@ use_package() { export TALLY_LIBRARY=$LIBRARY PYTHONPATH=$root/src/python; }
 with_full_exit() { TALLY_TEST_QUICK_PYTHON=0 "$@"; }
 
 # captured COMMAND...: $work/out gets its standard output, and then its standard error.  In one stream, mpirun may put
-# a message into the middle of a line.
+# a message into the middle of a line.  While the command runs, its standard error is in $work/out.stderr.
 captured() {
     local code=0
 
