@@ -35,14 +35,19 @@ for step in 0 10; do
 done
 has_steps both "10 20"
 
-# The launcher cannot see what a program resumes, so its ranks go back themselves, also a second time.
-launch 0 "${hosts[@]}" train "${training[@]}" --steps 40 --output own
-for step in 30 20; do
-    launch 0 "${hosts[@]}" sh -c 'exec "$0" train --resume "$1/checkpoints/step-0000000000$2" --steps 30' \
-        $home/venv/bin/tally own $step
-    said 1 "resumed from step $step"
+# program CODE ARGUMENTS...: the launcher cannot tell that this command trains.
+program() { launch "$1" "${hosts[@]}" sh -c 'exec "$0" train "$@"' $home/venv/bin/tally "${@:2}"; }
+
+# A program goes back only into a new folder, whether or not the hosts get the whole run.
+for output in "" "--output run"; do
+    # shellcheck disable=SC2086 # an option and its value
+    program 2 --resume "$(at run 20)" --steps 40 $output
+    grep -q "cannot take run back" "$work/err" || fail "no reason: $(tail -n 20 "$work/err")"
 done
-has_steps own "20 30"
-has_steps own/abandoned-1 40
-has_steps own/abandoned-2 30
+has_steps run "20 30"
+program 0 --resume "$(at run 30)" --steps 40 --output run
+has_steps run "20 30 40"
+program 0 --resume "$(at run 20)" --steps 30 --output fork
+said 1 "resumed from step 20"
+diff -r -x manifest.json {"$(at fork 30)","$(at run 30)"} || fail "the fork has another checkpoint"
 finish

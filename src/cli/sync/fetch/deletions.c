@@ -18,17 +18,6 @@ static bool is_new(const sync_merge *m, const sync_source *s, const sync_entry *
            !path_is_within(e->path, record_text(m->record, "folder"));
 }
 
-/* A run that goes back moves RUN/checkpoints/X to RUN/abandoned-N/checkpoints/X, and may write no new X. */
-static void renew_abandoned(const char *result, json_t *renewed)
-{
-    char path[TALLY_PATH_MOST];
-
-    if (word_matches(result, "*/abandoned-[0-9]*/checkpoints/step-*/manifest.json") &&
-        !tally_path(path, "%.*s/checkpoints",
-                    (int)(strstr(result, "/abandoned-") - result), result))
-        json_object_set_new_nocheck(renewed, path, json_true());
-}
-
 /* The new results and their folders, without the working directory and the folders above it. */
 static void find_renewed(const sync_merge *m, const sync_source *s, json_t *renewed)
 {
@@ -37,7 +26,6 @@ static void find_renewed(const sync_merge *m, const sync_source *s, json_t *rene
     EACH_ENTRY(e, &s->results)
     {
         if (!is_new(m, s, e) || tally_path(path, "%s", e->path)) continue;
-        renew_abandoned(path, renewed);
         do
             json_object_set_new_nocheck(renewed, path, json_true());
         while (path_to_parent(path) &&

@@ -134,20 +134,19 @@ tally_status resume_point_mark(const resume_point *p, settings *request)
     return tally_settings_set(request, "out", tally_mirror_original(p->folder));
 }
 
-/* --elastic and --sync go back before they start tally train, which may get other arguments.  The
- * ranks of another program go back themselves. */
-static bool launcher_goes_back(void)
+static bool is_synced(const char *command)
 {
-    const char *sync = getenv(TALLY_SYNC_RANK);
+    const char *value = getenv(TALLY_SYNC_RANK);
 
-    return supervision_find().launch || (sync && strcmp(sync, "train") == 0);
+    return value && strcmp(value, command) == 0;
 }
 
+/* --elastic and --sync go back before they start tally train, which may get other arguments. */
 bool resume_point_is_pending(const resume_point *p, const json_t *current)
 {
     const json_t *record = json_object_get(current, REWIND_KEY);
 
-    if (record && launcher_goes_back()) return false;
+    if (record && (supervision_find().launch || is_synced("train"))) return false;
     return p->command && !rewind_is_repeated(record, p->command, p->changes_folder);
 }
 
@@ -174,6 +173,25 @@ static tally_status fail_occupied(const resume_point *p)
                       p->folder, TALLY_QUOTED(p->folder));
 }
 
+/* --sync merges a program's results file by file, so it cannot follow checkpoints that each host moves
+ * aside in its own copy.  Without the run's manifest, the host does not know the later ones. */
+static tally_status check_synced_program(const resume_point *p, uint64_t step)
+{
+    TALLY_SCOPED uint64_t *steps = NULL;
+    size_t count;
+    bool has_run;
+
+    if (p->changes_folder || !is_synced("program")) return TALLY_OK;
+    TALLY_TRY(tally_directory_has(p->folder, "manifest.json", &has_run));
+    TALLY_TRY(tally_checkpoint_list(p->folder, &steps, &count));
+    if (has_run && (!count || steps[0] <= step)) return TALLY_OK;
+    return TALLY_FAIL(
+        OPTION,
+        "under --sync, a program cannot take %s back to a checkpoint: "
+        "continue that in a new output folder, or resume the run folder itself",
+        tally_mirror_original(p->folder));
+}
+
 tally_status resume_point_describe(const resume_point *p, const json_t *current,
                                    json_t **description)
 {
@@ -187,6 +205,7 @@ tally_status resume_point_describe(const resume_point *p, const json_t *current,
     TALLY_TRY(rewind_record(&record, json_object_get(current, REWIND_KEY),
                             p->checkpoint, p->command));
     json_object_set_new(found, REWIND_KEY, record);
+    TALLY_TRY(check_synced_program(p, rewind_step(record)));
     /* The folder remembers its commands, but this one is new: it names the checkpoint. */
     json_object_set_new(found, "commands",
                         json_string(tally_json_text_at(current, "commands")));
