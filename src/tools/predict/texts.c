@@ -48,11 +48,13 @@ static void begin_batch(predict_input *r)
     p->tokens.n = p->count = 0;
 }
 
-/* The output repeats a row with the blanks that the reader has trimmed. */
+/* The output repeats a row with the blanks that the reader has trimmed.  Cells that are not in the
+ * file's window, such as those of partitions, have none. */
 static void restore_blanks(tally_row_reader *r)
 {
     if (r->has_objects || r->record.separator == ' ') return;
     for (tally_cell *c = r->record.cell; c < r->record.cell + r->record.count; c++) {
+        if ((uintptr_t)c->at - (uintptr_t)r->stream.at > r->stream.used) continue;
         for (; c->at > r->stream.at && c->at[-1] == ' '; c->n++)
             c->at--;
         c->n += (uint32_t)strspn(c->at + c->n, " ");
