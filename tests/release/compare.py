@@ -1,6 +1,6 @@
 """compare.py [--record] [PROGRAM...]: compares this build with the recorded outputs of the last release.
 
-The folder of a release, such as 1.1, has:
+The folder of a release, such as 2.0, has:
 
     outputs.json    what the programs of programs.py have observed; never edited
     plans.txt       its tests/run/plan/table.txt; never edited

@@ -8,19 +8,19 @@ from pathlib import Path
 
 import compare
 
-RECORD = compare.HERE / "1.1"
+[RECORD] = (path.parent for path in compare.HERE.glob("*/outputs.json"))
 
 
 class Planted(unittest.TestCase):
     def setUp(self):
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        shutil.copytree(RECORD, self.folder / "1.1")
+        shutil.copytree(RECORD, self.folder / RECORD.name)
         self.intend("")
         self.outputs = {**dict.fromkeys(compare.programs.PROGRAMS), **json.loads((RECORD / "outputs.json").read_text())}
         self.plans = compare.read_plans(RECORD / "plans.txt")
 
     def intend(self, text):
-        (self.folder / "1.1/differences").write_text(text)
+        (self.folder / RECORD.name / "differences").write_text(text)
 
     def expect(self, *texts):
         found = list(compare.failures(self.outputs, self.plans, self.folder))
