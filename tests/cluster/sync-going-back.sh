@@ -38,16 +38,17 @@ has_steps both "10 20"
 # program CODE ARGUMENTS...: the launcher cannot tell that this command trains.
 program() { launch "$1" "${hosts[@]}" sh -c 'exec "$0" train "$@"' $home/venv/bin/tally "${@:2}"; }
 
-# A program goes back only into a new folder, whether or not the hosts get the whole run.
+# A program continues a named checkpoint only in a new folder, whether or not the hosts get the whole run.
 for output in "" "--output run"; do
     # shellcheck disable=SC2086 # an option and its value
     program 2 --resume "$(at run 20)" --steps 40 $output
-    grep -q "cannot take run back" "$work/err" || fail "no reason: $(tail -n 20 "$work/err")"
+    grep -q "or resume run for the newest" "$work/err" || fail "no reason: $(tail -n 20 "$work/err")"
 done
 has_steps run "20 30"
-program 0 --resume "$(at run 30)" --steps 40 --output run
+program 0 --resume run --steps 40
 has_steps run "20 30 40"
 program 0 --resume "$(at run 20)" --steps 30 --output fork
+said 0 conflict
 said 1 "resumed from step 20"
 diff -r -x manifest.json {"$(at fork 30)","$(at run 30)"} || fail "the fork has another checkpoint"
 finish

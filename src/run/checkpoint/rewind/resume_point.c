@@ -173,25 +173,6 @@ static tally_status fail_occupied(const resume_point *p)
                       p->folder, TALLY_QUOTED(p->folder));
 }
 
-/* --sync merges a program's results file by file, so it cannot follow checkpoints that each host moves
- * aside in its own copy.  Without the run's manifest, the host does not know the later ones. */
-static tally_status check_synced_program(const resume_point *p, uint64_t step)
-{
-    TALLY_SCOPED uint64_t *steps = NULL;
-    size_t count;
-    bool has_run;
-
-    if (p->changes_folder || !is_synced("program")) return TALLY_OK;
-    TALLY_TRY(tally_directory_has(p->folder, "manifest.json", &has_run));
-    TALLY_TRY(tally_checkpoint_list(p->folder, &steps, &count));
-    if (has_run && (!count || steps[0] <= step)) return TALLY_OK;
-    return TALLY_FAIL(
-        OPTION,
-        "under --sync, a program cannot take %s back to a checkpoint: "
-        "continue that in a new output folder, or resume the run folder itself",
-        tally_mirror_original(p->folder));
-}
-
 tally_status resume_point_describe(const resume_point *p, const json_t *current,
                                    json_t **description)
 {
@@ -200,12 +181,19 @@ tally_status resume_point_describe(const resume_point *p, const json_t *current,
         *keep = json_object_get(json_object_get(current, "options"), "keep");
 
     if (p->changes_folder && current) return fail_occupied(p);
+    /* --sync merges a program's results file by file, so it cannot follow checkpoints that each host moves
+     * aside.  A host may also lack the later ones, and cannot tell that this one is the newest. */
+    if (!p->changes_folder && is_synced("program"))
+        return TALLY_FAIL(
+            OPTION,
+            "under --sync, a program cannot continue a named checkpoint in its own run folder: "
+            "give it a new output folder, or resume %s for the newest checkpoint",
+            tally_mirror_original(p->folder));
     TALLY_TRY(check_checkpoint(p));
     TALLY_TRY(tally_description_read(&found, p->checkpoint));
     TALLY_TRY(rewind_record(&record, json_object_get(current, REWIND_KEY),
                             p->checkpoint, p->command));
     json_object_set_new(found, REWIND_KEY, record);
-    TALLY_TRY(check_synced_program(p, rewind_step(record)));
     /* The folder remembers its commands, but this one is new: it names the checkpoint. */
     json_object_set_new(found, "commands",
                         json_string(tally_json_text_at(current, "commands")));

@@ -265,7 +265,8 @@ static tally_status adopt_best(const rewinding *r, const char *run)
 static tally_status adopt_records(const rewinding *r, const char *run)
 {
     TALLY_TRY(copy_once(run, r->out, "metrics.jsonl"));
-    TALLY_TRY(tally_metrics_truncate(r->out, r->step));
+    if (tally_exists_in(r->out, "metrics.jsonl"))
+        TALLY_TRY(tally_metrics_truncate(r->out, r->step));
     TALLY_TRY(copy_run_files(run, r->out));
     return adopt_best(r, run);
 }
