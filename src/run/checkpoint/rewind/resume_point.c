@@ -235,5 +235,5 @@ tally_status resume_point_apply(const resume_point *p)
     TALLY_TRY(tally_directory_make(p->folder));
     TALLY_TRY(tally_lock_take(&lock, p->folder, TALLY_LOCK_TIMEOUT));
     if (is_pending) TALLY_TRY(tally_checked_json_write(description, p->folder));
-    return rewind_apply(p->folder, record, is_pending);
+    return rewind_apply(p->folder, record, is_pending, true);
 }
