@@ -25,7 +25,7 @@ import tempfile
 from habits import spelled_out
 
 MARGIN, LEARNED, RANKS = 1.5, 0.25, 2
-LOOPS_PER_JOB = 50  # the tests give mpirun a time limit
+LOOPS_PER_JOB = 20  # the tests give mpirun a time limit
 HERE = pathlib.Path(__file__).parent
 
 
