@@ -270,7 +270,7 @@ static tally_status unite(const json_t *parts, json_t *widest, const char *label
         json_array_append(
             *names, json_array_get(u.names, (size_t)(owners - (size_t *)u.owners.at)));
     }
-    for (size_t k = 0; k < u.owners.n / sizeof k; k++)
+    for (size_t k = 0; u.owners.at && k < u.owners.n / sizeof k; k++)
         if (((size_t *)u.owners.at)[k])
             json_array_append(*names, json_array_get(u.names, k));
     return TALLY_OK;

@@ -192,10 +192,12 @@ static tally_status send_file(transfer *t, const tally_listed *listed, int to)
     char path[TALLY_PATH_MOST];
     tally_status status = tally_path(path, "%s/%s", t->from.path, listed->name);
     FILE *file = status ? NULL : fopen(path, "rbe");
+    bool is_read = file && !t->of_files;
 
     for (uint64_t left = listed->stamp.bytes, n; !status && left > 0; left -= n) {
         n = tally_min(left, BLOCK_BYTES);
-        if (!t->of_files && (!file || fread(t->block, 1, n, file) != n))
+        is_read = is_read && fread(t->block, 1, n, file) == n;
+        if (!is_read && !t->of_files)
             t->of_files = TALLY_FAIL(FILE, "cannot read %s: %s", path, strerror(errno));
         status = tally_send(t->comm, to, SPLIT_FILE_TAG, t->block, n);
     }
