@@ -11,6 +11,7 @@ training=(--data digits --model softmax --strategy vote --threads 1 --schedule c
 at() { printf '%s/checkpoints/step-%012d' "$1" "$2"; }
 has_steps() { [[ $(find "$1/checkpoints" -name 'step-*' | sed 's/.*step-0*//' | sort -n | xargs) == "$2" ]] ||
     fail "$1 lacks the steps $2: $(ls "$1/checkpoints")"; }
+has_history() { grep -q '^{"step":10,"name":"train/loss"' "$1/metrics.jsonl" || fail "$1 lacks the earlier metrics"; }
 
 launch 0 "${hosts[@]}" train "${training[@]}" --steps 40 --output run
 for step in 20 30; do
@@ -35,8 +36,9 @@ for step in 0 10; do
 done
 has_steps both "10 20"
 
+included=()
 # program CODE ARGUMENTS...: the launcher cannot tell that this command trains.
-program() { launch "$1" "${hosts[@]}" sh -c 'exec "$0" train "$@"' $home/venv/bin/tally "${@:2}"; }
+program() { launch "$1" "${hosts[@]}" "${included[@]}" sh -c 'exec "$0" train "$@"' $home/venv/bin/tally "${@:2}"; }
 
 # A program continues a named checkpoint only in a new folder, whether or not the hosts get the whole run.
 for output in "" "--output run"; do
@@ -47,8 +49,22 @@ done
 has_steps run "20 30"
 program 0 --resume run --steps 40
 has_steps run "20 30 40"
+included=(--sync-include run)
 program 0 --resume "$(at run 20)" --steps 30 --output fork
 said 0 conflict
 said 1 "resumed from step 20"
 diff -r -x manifest.json {"$(at fork 30)","$(at run 30)"} || fail "the fork has another checkpoint"
+has_history fork
+
+# Without --sync, rank 0 of an elastic job gets the checkpoint and the earlier metrics from the host that has them.
+for host in a b; do
+    install -D $home/venv/bin/tally "$work/$host/alice/venv/bin/tally"
+    install -d -o 4002 "$work/$host/alice/project"
+    echo "PATH=$home/venv/bin:\$PATH" >"$work/$host/guest-$host/.bashrc"
+done
+cp -r run "$work/b/alice/project"
+chown -R 4002 "$work/b/alice"
+alice tally launch --elastic "${hosts[@]}" --interface eth0 train --resume "$(at run 20)" --steps 30 --output moved \
+    >"$work/out" 2>"$work/err" || fail "no elastic fork: $(tail -n 20 "$work/err")"
+has_history "$work/a/alice/project/moved"
 finish
