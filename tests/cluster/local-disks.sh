@@ -62,4 +62,17 @@ servers|1 2 3|2 1 1|3 1 2|--trainer server:servers=2
 pdadmm|1 2 3|2 1|3 1 2|--strategy pdadmm
 auto|1 2 3|2 1|3 1 2|--strategy auto
 TABLE
+
+# Host 1 continues its older copy of the metrics without host 2, whose lines fill the gap when it returns.
+run=$work/disk/gap step=0 method="--strategy allreduce" stops=()
+script "1 2"
+for hosts in "2 1" "1 3" "2 1"; do
+    stops+=("$step")
+    train "$hosts" --resume "$run"
+done
+cluster exec 2 cat "$run/metrics.jsonl" | sed -n 's|^{"step":\([0-9]*\),"name":"checkpoint/seconds".*|\1|p' >saved
+sort -cnu saved || fail "the merged metrics repeat steps, or are out of order"
+for stopped in "${stops[@]}"; do
+    grep -qx "$stopped" saved || fail "the merged metrics lack step $stopped"
+done
 finish

@@ -216,38 +216,68 @@ static tally_status make_room(const keeper *k)
     return TALLY_OK;
 }
 
-static tally_status find_first_step(void *context, uint64_t step, tally_reading line)
+/* Of the received metrics: the first step, and the last one before `own`, which is this disk's last. */
+typedef struct metric_steps {
+    uint64_t own, first, before;
+} metric_steps;
+
+static tally_status find_steps(void *context, uint64_t step, tally_reading line)
 {
-    uint64_t *first = context;
+    metric_steps *s = context;
 
     (void)line;
-    *first = tally_min(*first, step);
+    s->first = tally_min(s->first, step);
+    if (step < s->own) s->before = tally_max(s->before, step);
     return TALLY_OK;
 }
 
-/* A job whose hosts had no metrics began them anew, so the earlier lines of this disk stay. */
-static tally_status prepend_metrics(const char *folder, const char *earlier)
+static size_t bytes_before(const char *metrics, uint64_t step)
 {
     static const char key[] = "{\"step\":";
-    char path[TALLY_PATH_MOST];
-    TALLY_SCOPED char *later = NULL;
-    uint64_t first = UINT64_MAX;
-    size_t kept = 0, n;
+    size_t n = 0;
 
-    TALLY_TRY(tally_metrics_visit_run(folder, "", find_first_step, &first));
-    for (const char *end; strncmp(earlier + kept, key, sizeof key - 1) == 0 &&
-                          strtoull(earlier + kept + sizeof key - 1, NULL, 10) < first &&
-                          (end = strchr(earlier + kept, '\n'));)
-        kept = (size_t)(end + 1 - earlier);
-    if (!kept) return TALLY_OK;
+    for (const char *end; strncmp(metrics + n, key, sizeof key - 1) == 0 &&
+                          strtoull(metrics + n + sizeof key - 1, NULL, 10) < step &&
+                          (end = strchr(metrics + n, '\n'));)
+        n = (size_t)(end + 1 - metrics);
+    return n;
+}
+
+/* Adds the lines whose step and name the other text lacks. */
+static void add_missing_lines(tally_strbuf *all, const char *line, const char *other,
+                              size_t n)
+{
+    for (const char *end; (end = strchr(line, '\n')); line = end + 1) {
+        const char *value = memmem(line, (size_t)(end - line), ",\"value\":", 9);
+
+        if (value && !memmem(other, n, line, (size_t)(value - line)))
+            tally_strbuf_add(all, line, (size_t)(end + 1 - line));
+    }
+}
+
+/* A job without this disk began its metrics anew, or continued an older copy.  The disk's own lines
+ * fill that gap, unless the run has abandoned them by going back. */
+static tally_status merge_metrics(const keeper *k, const char *path, const char *own)
+{
+    const bool has_gone_back =
+        k->states[k->disks.keepers->rank].rewinds != k->states[k->plan.source].rewinds;
+    metric_steps s = {k->own.metrics_step, .first = UINT64_MAX};
+    TALLY_SCOPED char *received = NULL;
     TALLY_SCOPED_STRBUF all = {0};
+    size_t n;
 
-    TALLY_TRY(tally_path(path, "%s/metrics.jsonl", folder));
-    TALLY_TRY(tally_file_read(path, SIZE_MAX / 2, &later, &n));
-    tally_strbuf_add(&all, earlier, kept);
-    tally_strbuf_add(&all, later, n);
+    TALLY_TRY(tally_metrics_visit_run(k->request->folder, "", find_steps, &s));
+    TALLY_TRY(tally_file_read(path, SIZE_MAX / 2, &received, &n));
+    const size_t cut = bytes_before(received, s.own);
+
+    tally_strbuf_add(&all, own, bytes_before(own, s.first));
+    tally_strbuf_add(&all, received, cut);
+    if (s.first < s.own && cut < n && !has_gone_back)
+        add_missing_lines(&all, own + bytes_before(own, s.before + 1), received + cut,
+                          bytes_before(received + cut, s.own + 1));
+    tally_strbuf_add(&all, received + cut, n - cut);
     TALLY_TRY(tally_strbuf_status(&all));
-    return tally_file_replace(path, all.at, all.n);
+    return all.n > n ? tally_file_replace(path, all.at, all.n) : TALLY_OK;
 }
 
 static tally_status copy_checkpoint(keeper *k)
@@ -264,7 +294,7 @@ static tally_status copy_checkpoint(keeper *k)
     TALLY_TRY(make_room(k));
     TALLY_TRY(restore_chosen(&k->disks, &k->transfer, k->all, p->checkpoint,
                              !p->has_foreign_model));
-    if (metrics) TALLY_TRY(prepend_metrics(q->folder, metrics));
+    if (metrics) TALLY_TRY(merge_metrics(k, path, metrics));
     if (q->step || !is_stale(p, &k->own, &k->states[k->disks.keepers->rank]))
         return TALLY_OK;
     /* A worker's disk would otherwise gain a checkpoint with each job. */
