@@ -64,8 +64,11 @@ auto|1 2 3|2 1|3 1 2|--strategy auto
 TABLE
 
 # Host 1 continues its older copy of the metrics without host 2, whose lines fill the gap when it returns.
+# A line of another program changes nothing.
 run=$work/disk/gap step=0 method="--strategy allreduce" stops=()
 script "1 2"
+# shellcheck disable=SC2016 # for that shell
+cluster exec 1 sh -c 'echo "$0" >>"$1"' '{"name": "mine", "step": 1, "value": 0.5}' "$run/metrics.jsonl"
 for hosts in "2 1" "1 3" "2 1"; do
     stops+=("$step")
     train "$hosts" --resume "$run"

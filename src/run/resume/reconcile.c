@@ -216,9 +216,9 @@ static tally_status make_room(const keeper *k)
     return TALLY_OK;
 }
 
-/* Of the received metrics: the first step, and the last one before `own`, which is this disk's last. */
+/* Of the received metrics: the first step, and the last one before `saved`. */
 typedef struct metric_steps {
-    uint64_t own, first, before;
+    uint64_t saved, first, before;
 } metric_steps;
 
 static tally_status find_steps(void *context, uint64_t step, tally_reading line)
@@ -227,54 +227,69 @@ static tally_status find_steps(void *context, uint64_t step, tally_reading line)
 
     (void)line;
     s->first = tally_min(s->first, step);
-    if (step < s->own) s->before = tally_max(s->before, step);
+    if (step < s->saved) s->before = tally_max(s->before, step);
     return TALLY_OK;
 }
 
+static const char step_key[] = "{\"step\":", value_key[] = ",\"value\":";
+
+static bool has_step(const char *line)
+{
+    return strncmp(line, step_key, sizeof step_key - 1) == 0;
+}
+
+/* Up to the end of the last line of an earlier step.  Other programs may have added lines. */
 static size_t bytes_before(const char *metrics, uint64_t step)
 {
-    static const char key[] = "{\"step\":";
     size_t n = 0;
 
-    for (const char *end; strncmp(metrics + n, key, sizeof key - 1) == 0 &&
-                          strtoull(metrics + n + sizeof key - 1, NULL, 10) < step &&
-                          (end = strchr(metrics + n, '\n'));)
+    for (const char *line = metrics, *end; (end = strchr(line, '\n')); line = end + 1) {
+        if (!has_step(line)) continue;
+        if (strtoull(line + sizeof step_key - 1, NULL, 10) >= step) break;
         n = (size_t)(end + 1 - metrics);
+    }
     return n;
 }
 
-/* Adds the lines whose step and name the other text lacks. */
+/* Adds the lines up to `last` whose step and name the other text lacks. */
 static void add_missing_lines(tally_strbuf *all, const char *line, const char *other,
-                              size_t n)
+                              uint64_t last)
 {
-    for (const char *end; (end = strchr(line, '\n')); line = end + 1) {
-        const char *value = memmem(line, (size_t)(end - line), ",\"value\":", 9);
+    const size_t n = bytes_before(other, last + 1);
 
-        if (value && !memmem(other, n, line, (size_t)(value - line)))
-            tally_strbuf_add(all, line, (size_t)(end + 1 - line));
+    for (const char *stop = line + bytes_before(line, last + 1), *end; line < stop;
+         line = end) {
+        end = strchr(line, '\n') + 1;
+        const char *value =
+            memmem(line, (size_t)(end - line), value_key, sizeof value_key - 1);
+
+        if (has_step(line) && value && !memmem(other, n, line, (size_t)(value - line)))
+            tally_strbuf_add(all, line, (size_t)(end - line));
     }
 }
 
 /* A job without this disk began its metrics anew, or continued an older copy.  The disk's own lines
- * fill that gap, unless the run has abandoned them by going back. */
-static tally_status merge_metrics(const keeper *k, const char *path, const char *own)
+ * fill that gap up to their last checkpoint, `saved`, unless the run has gone back meanwhile. */
+static tally_status merge_metrics(const keeper *k, const char *path, const char *own,
+                                  uint64_t saved)
 {
     const bool has_gone_back =
         k->states[k->disks.keepers->rank].rewinds != k->states[k->plan.source].rewinds;
-    metric_steps s = {k->own.metrics_step, .first = UINT64_MAX};
+    metric_steps s = {saved, .first = UINT64_MAX};
     TALLY_SCOPED char *received = NULL;
     TALLY_SCOPED_STRBUF all = {0};
     size_t n;
 
-    TALLY_TRY(tally_metrics_visit_run(k->request->folder, "", find_steps, &s));
     TALLY_TRY(tally_file_read(path, SIZE_MAX / 2, &received, &n));
-    const size_t cut = bytes_before(received, s.own);
+    if (strcmp(received, own) == 0) return TALLY_OK;
+    TALLY_TRY(tally_metrics_visit_run(k->request->folder, "", find_steps, &s));
+    const size_t cut = bytes_before(received, saved);
 
     tally_strbuf_add(&all, own, bytes_before(own, s.first));
     tally_strbuf_add(&all, received, cut);
-    if (s.first < s.own && cut < n && !has_gone_back)
+    if (s.first < saved && !has_gone_back)
         add_missing_lines(&all, own + bytes_before(own, s.before + 1), received + cut,
-                          bytes_before(received + cut, s.own + 1));
+                          saved);
     tally_strbuf_add(&all, received + cut, n - cut);
     TALLY_TRY(tally_strbuf_status(&all));
     return all.n > n ? tally_file_replace(path, all.at, all.n) : TALLY_OK;
@@ -286,15 +301,18 @@ static tally_status copy_checkpoint(keeper *k)
     const plan *p = &k->plan;
     char path[TALLY_PATH_MOST];
     TALLY_SCOPED char *metrics = NULL;
+    uint64_t saved = 0;
     size_t n;
 
     TALLY_TRY(tally_path(path, "%s/metrics.jsonl", q->folder));
-    if (k->all && k->own.metrics_step)
+    if (k->all && k->own.metrics_step) {
         TALLY_TRY(tally_file_read(path, SIZE_MAX / 2, &metrics, &n));
+        TALLY_TRY(tally_metrics_saved(path, &saved));
+    }
     TALLY_TRY(make_room(k));
     TALLY_TRY(restore_chosen(&k->disks, &k->transfer, k->all, p->checkpoint,
                              !p->has_foreign_model));
-    if (metrics) TALLY_TRY(merge_metrics(k, path, metrics));
+    if (metrics) TALLY_TRY(merge_metrics(k, path, metrics, saved));
     if (q->step || !is_stale(p, &k->own, &k->states[k->disks.keepers->rank]))
         return TALLY_OK;
     /* A worker's disk would otherwise gain a checkpoint with each job. */
