@@ -73,9 +73,13 @@ for hosts in "2 1" "1 3" "2 1"; do
     stops+=("$step")
     train "$hosts" --resume "$run"
 done
-cluster exec 2 cat "$run/metrics.jsonl" | sed -n 's|^{"step":\([0-9]*\),"name":"checkpoint/seconds".*|\1|p' >saved
+cluster exec 2 cat "$run/metrics.jsonl" >merged
+sed -n 's|^{"step":\([0-9]*\),"name":"checkpoint/seconds".*|\1|p' merged >saved
 sort -cnu saved || fail "the merged metrics repeat steps, or are out of order"
 for stopped in "${stops[@]}"; do
     grep -qx "$stopped" saved || fail "the merged metrics lack step $stopped"
+    # Totals need the last count of one job, and then the zero of the next.
+    [[ $(sed -n 's|^{"step":'"$stopped"',"name":"train/seconds","value":\(.*\)}|\1|p' merged | xargs) == *[1-9]*" 0.0" ]] ||
+        fail "the merged metrics lack a counter of step $stopped: $(grep "^{.step.:$stopped,.*train/seconds" merged)"
 done
 finish

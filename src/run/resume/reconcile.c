@@ -18,6 +18,7 @@
 #include "base/mirror.h"
 #include "base/scalar.h"
 #include "base/strbuf.h"
+#include "base/system/directory.h"
 #include "comm/collective/blocking.h"
 #include "comm/collective/records/fold.h"
 #include "comm/collective/reduce.h"
@@ -231,7 +232,7 @@ static tally_status find_steps(void *context, uint64_t step, tally_reading line)
     return TALLY_OK;
 }
 
-static const char step_key[] = "{\"step\":", value_key[] = ",\"value\":";
+static const char step_key[] = "{\"step\":";
 
 static bool has_step(const char *line)
 {
@@ -251,7 +252,8 @@ static size_t bytes_before(const char *metrics, uint64_t step)
     return n;
 }
 
-/* Adds the lines up to `last` whose step and name the other text lacks. */
+/* Adds the lines up to step `last` that the other text lacks.  A name may occur twice in the step of a
+ * resume, so whole lines are compared. */
 static void add_missing_lines(tally_strbuf *all, const char *line, const char *other,
                               uint64_t last)
 {
@@ -260,21 +262,27 @@ static void add_missing_lines(tally_strbuf *all, const char *line, const char *o
     for (const char *stop = line + bytes_before(line, last + 1), *end; line < stop;
          line = end) {
         end = strchr(line, '\n') + 1;
-        const char *value =
-            memmem(line, (size_t)(end - line), value_key, sizeof value_key - 1);
-
-        if (has_step(line) && value && !memmem(other, n, line, (size_t)(value - line)))
+        if (has_step(line) && !memmem(other, n, line, (size_t)(end - line)))
             tally_strbuf_add(all, line, (size_t)(end - line));
     }
 }
 
+/* The run has gone back without this disk, or has set aside its branch, which ends at that step. */
+static bool is_abandoned(const keeper *k, uint64_t step)
+{
+    char name[32];
+
+    snprintf(name, sizeof name, "abandoned-%012" PRIu64, step);
+    return k->states[k->disks.keepers->rank].rewinds !=
+               k->states[k->plan.source].rewinds ||
+           tally_exists_in(k->request->folder, name);
+}
+
 /* A job without this disk began its metrics anew, or continued an older copy.  The disk's own lines
- * fill that gap up to their last checkpoint, `saved`, unless the run has gone back meanwhile. */
+ * fill that gap up to their last checkpoint, `saved`.  A file with a power cut's zeros keeps its gap. */
 static tally_status merge_metrics(const keeper *k, const char *path, const char *own,
                                   uint64_t saved)
 {
-    const bool has_gone_back =
-        k->states[k->disks.keepers->rank].rewinds != k->states[k->plan.source].rewinds;
     metric_steps s = {saved, .first = UINT64_MAX};
     TALLY_SCOPED char *received = NULL;
     TALLY_SCOPED_STRBUF all = {0};
@@ -287,9 +295,9 @@ static tally_status merge_metrics(const keeper *k, const char *path, const char 
 
     tally_strbuf_add(&all, own, bytes_before(own, s.first));
     tally_strbuf_add(&all, received, cut);
-    if (s.first < saved && !has_gone_back)
-        add_missing_lines(&all, own + bytes_before(own, s.before + 1), received + cut,
-                          saved);
+    if (s.first < saved && strlen(received) == n && !is_abandoned(k, saved))
+        add_missing_lines(&all, own + bytes_before(own, s.before),
+                          received + bytes_before(received, s.before), saved);
     tally_strbuf_add(&all, received + cut, n - cut);
     TALLY_TRY(tally_strbuf_status(&all));
     return all.n > n ? tally_file_replace(path, all.at, all.n) : TALLY_OK;
