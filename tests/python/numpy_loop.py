@@ -162,6 +162,40 @@ def test_the_server_records_the_steps_of_the_program():
             assert sent["step"] == 7 and (sent["value"] > 0 or SIZE == 1), sent
 
 
+class OnGpu:
+    """Behaves as an array of CuPy does."""
+
+    shape, size, dtype = (3,), 3, np.dtype("float32")
+
+    def __dlpack_device__(self):
+        return 2, 0
+
+    def __array__(self, *_, **__):
+        raise TypeError("Implicit conversion to a NumPy array is not allowed.")
+
+
+class CopiedFromGpu(OnGpu):
+    """Behaves as an array of JAX does."""
+
+    def __array__(self, *_, **__):
+        return np.broadcast_to(np.float32(RANK), self.shape)
+
+
+def test_arrays_on_a_gpu():
+    exchange, optimizer = tally.Exchange({"w": CopiedFromGpu()}), tally.DistOptimizer({"w": CopiedFromGpu()})
+    for call in (tally.Exchange, tally.DistOptimizer, exchange.mean, lambda tree: optimizer.step(tree, 1),
+                 lambda tree: exchange.mean([tree["w"]]), lambda tree: tally.all_reduce(tree["w"]),
+                 lambda tree: tally.broadcast(tree["w"])):
+        with raises("in GPU memory.*use tally.torch"):
+            call({"w": OnGpu()})
+    assert_allclose(exchange.mean({"w": CopiedFromGpu()})["w"], (SIZE - 1) / 2, rtol=1e-6)
+    assert_allclose(tally.all_reduce(CopiedFromGpu(), "mean"), (SIZE - 1) / 2, rtol=1e-6)
+    with raises("cannot overwrite"):
+        exchange.mean([[1.0, 2.0, 3.0]])
+    exchange.close()
+    optimizer.finish()
+
+
 def test_misuse():
     optimizer = tally.DistOptimizer(tree(0), strategy="async")
     with raises("holds the weights"):

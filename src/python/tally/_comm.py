@@ -20,6 +20,7 @@ from typing import Any
 import numpy as np
 
 from tally import _torchrun
+from tally._arrays import as_array
 from tally._library import LIBRARY, STALLED, TallyError
 from tally._world import World
 
@@ -35,7 +36,7 @@ _address_of: Any = (ctypes.c_char * 0).from_buffer  # of writable numbers; faste
 
 def _in_place(value: Any, collective: Callable[[np.ndarray, str], None]) -> Any:
     """Calls `collective` with contiguous values in native byte order, and the name of their type."""
-    array = np.asanyarray(value)
+    array = as_array(value)
     if not array.flags.writeable:
         array = array.copy()
     values = np.asarray(array, None if array.dtype.isnative else array.dtype.newbyteorder("="), "C")

@@ -8,6 +8,7 @@ from typing import Any
 
 import numpy as np
 
+from tally._arrays import as_array, is_on_gpu
 from tally._library import TallyError
 
 
@@ -32,8 +33,11 @@ def _leaves(tree: Mapping[Any, Any]) -> dict[str, Any]:
 
 def _shape(name: str, value: Any) -> tuple[int, ...]:
     """`value` is an array, or a shape, which may itself be an array of integers."""
-    if isinstance(value, float) or (hasattr(value, "dtype") and getattr(value.dtype, "kind", "i") not in "iu"):
-        return np.shape(value)
+    if is_on_gpu(value):  # it would be refused in the first step
+        value = as_array(value, name)
+    dtype = getattr(value, "dtype", None)
+    if isinstance(value, float) or getattr(dtype, "kind", "i") not in "iu" or getattr(dtype, "is_floating_point", False):
+        return tuple(np.shape(value))
     try:
         return tuple(int(size) for size in value)
     except (TypeError, ValueError):
@@ -53,7 +57,7 @@ class Layout:
 
     def match(self, tree: Mapping[Any, Any]) -> list[np.ndarray]:
         """Checks the names, shapes and types of the arrays, and returns them in this layout's order."""
-        arrays = {name: np.asarray(value) for name, value in _leaves(tree).items()}
+        arrays = {name: np.asarray(as_array(value, name)) for name, value in _leaves(tree).items()}
         for name in sorted(arrays.keys() ^ self.shapes.keys()):
             raise TallyError(f"the array {name} {'was not declared' if name in arrays else 'is missing'}")
         for name, array in arrays.items():
@@ -79,6 +83,6 @@ def layout_of_weights(tree: Mapping[Any, Any]) -> Layout:
     """Returns the layout of arrays of floating-point numbers, in the order of their names."""
     leaves = _leaves(tree)
     for name, value in leaves.items():
-        if isinstance(value, (list, tuple)) or np.asarray(value).dtype.kind not in "fV":  # V: bfloat16
+        if isinstance(value, (list, tuple)) or as_array(value, name).dtype.kind not in "fV":  # V: bfloat16
             raise TallyError(f"{name} is neither an array of floating-point numbers nor a dict")
     return Layout({name: np.shape(leaves[name]) for name in sorted(leaves)})
