@@ -13,11 +13,11 @@ set_property(SOURCE ${octet_sources} PROPERTY COMPILE_OPTIONS -Wno-psabi)
 set(isa_sources ${packed_sources} src/kernels/conv/direct.c src/kernels/conv/direct_bf16.c src/kernels/conv/winograd.c
   src/kernels/conv/winograd_wide.c src/kernels/gemm/row_sums.c src/kernels/sparse/csr_product.c
   src/kernels/bits/bits_kernels.c src/kernels/gemm/bf16_loops.c src/kernels/gemm/streaming.c src/kernels/vector/finite.c
-  src/kernels/vector/activation.c src/kernels/linalg/orthogonalize.c src/kernels/bits/sign_feedback.c
+  src/kernels/vector/activation.c src/kernels/linalg/orthogonalize.c
   src/optim/optimizer/two_moments.c src/optim/optimizer/bounds.c src/optim/optimizer/signs.c src/optim/optimizer/multiplicative.c
   src/optim/optimizer/quasi_newton.c src/optim/optimizer/dense.c src/train/admm/loops.c src/train/common/stages/quantizer_kernels.c
   src/kernels/random/random_run.c src/parallel/codec/coins.c src/parallel/codec/pack.c)
-set(isa_names tally_activation_forward tally_activation_backward sign_feedback_words
+set(isa_names tally_activation_forward tally_activation_backward
   tally_pack_table tally_dots tally_float_kernel tally_int16_kernel
   tally_direct_loops tally_direct_bf16 tally_winograd_loops tally_winograd_wide tally_csr_table
   tally_bits_kernels tally_bf16_table tally_stream_multiply tally_row_sums tally_finite_all tally_orthogonalize
@@ -27,6 +27,11 @@ set(isa_names tally_activation_forward tally_activation_backward sign_feedback_w
   tally_dense_open tally_dense_scale tally_dense_times tally_dense_row tally_dense_direction
   tally_multiplicative_start tally_multiplicative_walk tally_multiplicative_scale admm_loops_table stage_quantizer_kernels
   tally_random_run tally_codec_coins tally_pack_codes tally_unpack_codes tally_code_beyond)
+set(kernels)
+tally_family(kernels src/kernels/device)
+list(APPEND isa_sources ${kernels})
+list(TRANSFORM kernels REPLACE ".*/(.*)\\.c" "kernel_\\1")
+list(APPEND isa_names ${kernels})
 set(families op precision rule layer loss codec quantized)
 set(folders graph/op model/precision optim/optimizer model/layer model/loss parallel/codec kernels/quantized)
 foreach(family folder IN ZIP_LISTS families folders)

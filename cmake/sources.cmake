@@ -9,7 +9,7 @@ endfunction()
 
 # Appends to `out` one source per line of DIR/list.def: RULE(sgd) is DIR/sgd.c.
 function(tally_family out dir)
-  set(list ${CMAKE_CURRENT_SOURCE_DIR}/${dir}/list.def)
+  cmake_path(SET list NORMALIZE ${CMAKE_CURRENT_SOURCE_DIR}/${dir}/list.def)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${list})
   file(STRINGS ${list} lines REGEX "^[A-Z]+\\([a-z0-9_]+\\)")
   foreach(line ${lines})

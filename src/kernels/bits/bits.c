@@ -4,7 +4,6 @@
 
 #include "base/scalar.h"
 #include "kernels/bits/bits_kernels.h"
-#include "kernels/bits/sign_feedback.h"
 #include "kernels/machine/isa.h"
 #include "kernels/vector/ranges.h"
 
@@ -68,16 +67,6 @@ void tally_bits_expand(const uint64_t *bits, const uint64_t *mask, tally_span s,
                        tally_real scale, tally_real *v)
 {
     convert(&(conversion){s, .bits = bits, .mask = mask, .scale = scale, .to = v});
-}
-
-tally_range_work sign_feedback_words_avx2, sign_feedback_words_avx512;
-
-void tally_bits_pack_with_feedback(const sign_feedback *f)
-{
-    static tally_range_work *const loops[] = TALLY_EACH_ISA(sign_feedback_words);
-
-    assert(f->span.first % 64 == 0);
-    tally_share_range(tally_bits_words(f->span.count), 64, loops[tally_isa_used()], f);
 }
 
 /* ---- counting ---- */

@@ -7,6 +7,7 @@
 
 #include "base/family.h"
 #include "comm/collective/sum.h"
+#include "kernels/device/kernels.h"
 #include "parallel/rows/reduce.h"
 
 #define EXCHANGE(name) extern const tally_exchange_ops tally_exchange_##name;
@@ -42,6 +43,11 @@ const tally_sizes *tally_vote_weights(const tally_exchange *x);
 
 /* Whether x is a vote on anything but the signs of each rank's vector. */
 bool tally_vote_is_adapted(const tally_exchange *x);
+
+/* Whether x is a vote in which each rank casts its own ballot on all coordinates.  A caller may then pack
+ * it into memory of its own, with the state and the constants that tally_vote_feedback returns. */
+bool tally_vote_takes_ballots(const tally_exchange *x);
+sign_feedback_arguments tally_vote_feedback(const tally_exchange *x, uint64_t step);
 
 /* The first so many coordinates are a table on whose nonzero rows x votes; 0 for other exchanges. */
 size_t tally_vote_row_values(const tally_exchange *x);

@@ -25,7 +25,7 @@
 
 #include "base/scalar.h"
 #include "kernels/bits/bits.h"
-#include "kernels/bits/sign_feedback.h"
+#include "kernels/device/device.h"
 
 #include <math.h>
 
@@ -61,21 +61,30 @@ static double vote_size(const voter *v, double feedback)
                 MIN_VOTE_SIZE);
 }
 
-void voter_pack(const voter *v, tally_span slice, uint64_t step,
-                const tally_real *values, uint64_t *bits, uint64_t *mask)
+sign_feedback_arguments voter_feedback(const voter *v, uint64_t step)
 {
-    if (slice.count == 0) return;
-    if (v->vote_size > 0)
-        tally_bits_pack_with_feedback(&(sign_feedback){
-            slice, values, v->x->state.at[VOTE_RESIDUAL], v->x->state.at[VOTE_SCALE],
-            bits, mask,
-            .gain = (tally_real)(1 / fmin((double)step + 1, scale_steps(v))),
-            .lead = LEAD, .size = (tally_real)v->vote_size, .limit = MAX_PENDING_VOTES,
-            .growth = MAX_SCALE_GROWTH});
-    else if (mask)
-        tally_bits_pack_masked(values, slice, bits, mask);
-    else
-        tally_bits_pack(values, slice, bits);
+    if (!(v->vote_size > 0)) return (sign_feedback_arguments){0};
+    return (sign_feedback_arguments){
+        .residual = v->x->state.at[VOTE_RESIDUAL],
+        .scale = v->x->state.at[VOTE_SCALE],
+        .gain = (tally_real)(1 / fmin((double)step + 1, scale_steps(v))),
+        .lead = LEAD,
+        .size = (tally_real)v->vote_size,
+        .limit = MAX_PENDING_VOTES,
+        .growth = MAX_SCALE_GROWTH};
+}
+
+tally_status voter_pack(const voter *v, tally_span slice, uint64_t step,
+                        tally_real *values, tally_view ballot)
+{
+    const device_tensor vector = {slice, values + slice.first, NULL, 1, DEVICE_REAL};
+    sign_feedback_arguments a = voter_feedback(v, step);
+
+    a.tensors = (device_tensors){&vector, 1};
+    a.span = slice;
+    a.bits = ballot.bits;
+    a.mask = ballot.mask;
+    return device_run(&device_host, KERNEL_sign_feedback, &a, device_items(slice));
 }
 
 /* ---- the ranks of a host ---- */

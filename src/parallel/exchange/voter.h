@@ -8,6 +8,7 @@
 #include "base/allocation.h"
 #include "comm/collective/shards.h"
 #include "comm/two_level.h"
+#include "kernels/device/kernels.h"
 
 /* The slots of exchange vote.  Without error feedback it has only the first. */
 enum { VOTE_VERDICT, VOTE_RESIDUAL, VOTE_SCALE };
@@ -50,8 +51,11 @@ void voter_bill(const voter *v, size_t k, tally_bill *bill);
 /* The coordinates of bucket k for which this rank casts the voter's ballot: whole words, or none. */
 tally_span voter_slice(const voter *v, size_t k);
 
-/* bits and mask <- the ballot on such a slice, as in kernels/bits/bits.h.  The mask may be NULL. */
-void voter_pack(const voter *v, tally_span slice, uint64_t step,
-                const tally_real *values, uint64_t *bits, uint64_t *mask);
+/* The state and the constants of the kernel that makes the ballot of a step. */
+sign_feedback_arguments voter_feedback(const voter *v, uint64_t step);
+
+/* Runs it on the host, for such a slice.  ballot.mask may be NULL. */
+tally_status voter_pack(const voter *v, tally_span slice, uint64_t step,
+                        tally_real *values, tally_view ballot);
 
 #endif

@@ -1,14 +1,20 @@
 /* sign_feedback.c — signs with error feedback, against their formula on each instruction set. */
 
-#include "kernels/bits/sign_feedback.h"
-
+#include "kernels/device/device.h"
 #include "kernels/machine/isa.h"
 #include "kernels/random/random.h"
 #include "support/expect.h"
 
 #include <math.h>
 
-enum { WORDS = 4, LENGTH = 64 * WORDS - 27, STEPS = 50, LEAD = 4, SIZE = 2, LIMIT = 3 };
+enum {
+    WORDS = 20,
+    LENGTH = 64 * WORDS - 27,
+    STEPS = 50,
+    LEAD = 4,
+    SIZE = 2,
+    LIMIT = 3
+};
 
 static const tally_real GAIN = (tally_real)0.125, GROWTH = (tally_real)1.5;
 
@@ -59,15 +65,27 @@ static void compare_steps(void)
 {
     state ours = {0}, expected = {0};
     tally_real v[LENGTH];
+    const device_tensor vector = {
+        .span.count = LENGTH, .values = v, .factor = 1, .type = DEVICE_REAL};
+    const sign_feedback_arguments a = {
+        (device_tensors){&vector, 1          },
+        (tally_span){64,      LENGTH - 64},
+        ours.residual,
+        ours.scale,
+        ours.bits,
+        ours.mask,
+        GAIN,
+        LEAD,
+        SIZE,
+        LIMIT,
+        GROWTH
+    };
 
     for (uint64_t step = 0; step < STEPS; step++) {
         for (size_t i = 0; i < LENGTH; i++)
             v[i] = value(step, i);
-        tally_bits_pack_with_feedback(&(sign_feedback){
-            (tally_span){64, LENGTH - 64},
-            v, ours.residual, ours.scale, ours.bits,
-            ours.mask, GAIN, LEAD, SIZE, LIMIT, GROWTH
-        });
+        expect_ok(
+            device_run(&device_host, KERNEL_sign_feedback, &a, device_items(a.span)));
         for (size_t word = 1; word < WORDS; word++)
             apply_formula(&expected, word, step);
         for (size_t i = 0; i < LENGTH; i++)

@@ -1,0 +1,83 @@
+/* blocks.h — the unit in which a kernel works: a block of values in registers or in the L1 cache.
+ *
+ * Each thread of an item keeps its part of a block in an array of OWN_VALUES, called `own`. */
+
+#ifndef TALLY_KERNELS_DEVICE_BLOCKS_H
+#define TALLY_KERNELS_DEVICE_BLOCKS_H
+
+#include "kernels/device/kernels.h"
+
+#ifndef KERNEL_ON_WARPS
+#    include "kernels/device/simd.h"
+#endif
+
+/* On a GPU, the loads of a block are in flight together.  On a CPU, the chains of dependent operations
+ * of its words overlap. */
+enum { WORD = 64, BLOCK_WORDS = 8, BLOCK = BLOCK_WORDS * WORD };
+
+enum { WORD_VECTORS = WORD / TALLY_LANES, OWN_VALUES = BLOCK / THREADS };
+
+#define OWN_BLOCK(name) alignas(64) tally_real name[OWN_VALUES]
+
+/* The coordinates of the items [first, end) of a span. */
+INLINE tally_span span_of_items(tally_span all, size_t first, size_t end)
+{
+    const size_t before = first * KERNEL_ITEM_VALUES;
+    const tally_span part = {all.first + before,
+                             least(end * KERNEL_ITEM_VALUES, all.count) - before};
+
+    return part;
+}
+
+INLINE void clear_block(tally_real *own)
+{
+    EACH_OWN (k, i, 0, BLOCK)
+        own[k] = 0;
+}
+
+/* Adds the second half of a word to the first until one value is left, which is the same order for
+ * any number of lanes.  Overwrites the word. */
+INLINE tally_real sum_word(tally_lanes word[WORD_VECTORS])
+{
+    UNROLLED
+    for (size_t half = WORD_VECTORS / 2; half > 0; half /= 2) {
+        UNROLLED
+        for (size_t k = 0; k < half; k++)
+            word[k] += word[k + half];
+    }
+    return lanes_sum(word[0]);
+}
+
+/* One bit for each value of a word, set where the comparison held. */
+INLINE uint64_t word_bits(const tally_lanes_mask held[WORD_VECTORS])
+{
+    return tally_sign_bits(held) | tally_sign_bits(held + TALLY_SIGN_VECTORS)
+                                       << TALLY_SIGN_VALUES;
+}
+
+/* bits and mask <- the signs of the first `count` values of a block, which has zeros after them.  The
+ * mask may be NULL. */
+INLINE void pack_block(const tally_real *own, size_t count, uint64_t *bits,
+                       uint64_t *mask)
+{
+    UNROLLED
+    for (size_t w = 0; w < BLOCK_WORDS; w++) {
+        tally_lanes_mask negative[WORD_VECTORS], positive[WORD_VECTORS];
+
+        if (w * WORD >= count) break;
+        UNROLLED
+        for (size_t k = 0; k < WORD_VECTORS; k++) {
+            const tally_lanes x = lanes_get(own, w * WORD + k * TALLY_LANES);
+
+            negative[k] = x < 0;
+            positive[k] = x > 0;
+        }
+        const uint64_t minus = word_bits(negative),
+                       plus = mask ? word_bits(positive) : 0;
+
+        if (THREAD == 0) bits[w] = minus;
+        if (THREAD == 0 && mask) mask[w] = minus | plus;
+    }
+}
+
+#endif

@@ -1,0 +1,64 @@
+/* simd.h — the lanes of a kernel as those of a vector register.  warp.h has the same names.
+ *
+ * One thread has all lanes, and its own part of a block is the whole block. */
+
+#ifndef TALLY_KERNELS_DEVICE_SIMD_H
+#define TALLY_KERNELS_DEVICE_SIMD_H
+
+#include "kernels/vector/sign_bits.h"
+
+/* The threads that compute an item together, and the number of this one. */
+enum { THREADS = 1, THREAD = 0 };
+
+/* For this thread's values i in [from, to) of a block, which are own[k]. */
+#define EACH_OWN(k, i, from, to)                                                       \
+    for ([[maybe_unused]] size_t k = (from), i = k; k < (to); k++, i++)
+
+/* Makes the threads' earlier writes to memory visible to each other. */
+INLINE void lanes_synchronize() {}
+
+/* The values [at, at + TALLY_LANES) of a block. */
+INLINE tally_lanes lanes_get(const tally_real *own, size_t at)
+{
+    return load(own + at);
+}
+
+INLINE void lanes_put(tally_lanes x, tally_real *own, size_t at)
+{
+    store(x, own + at);
+}
+
+INLINE tally_lanes_mask lanes_sign_bit()
+{
+    return (tally_lanes_mask) - (tally_lanes){0};
+}
+
+INLINE tally_lanes lanes_magnitude(tally_lanes x)
+{
+    return (tally_lanes)((tally_lanes_mask)x & ~lanes_sign_bit());
+}
+
+/* size is not negative. */
+INLINE tally_lanes lanes_with_sign_of(tally_lanes size, tally_lanes x)
+{
+    return (tally_lanes)((tally_lanes_mask)size |
+                         ((tally_lanes_mask)x & lanes_sign_bit()));
+}
+
+/* Adds the second half of the lanes to the first until one is left. */
+INLINE tally_real lanes_sum(tally_lanes x)
+{
+    UNROLLED
+    for (size_t half = TALLY_LANES / 2; half > 0; half /= 2) {
+        /* With a vector here, GCC 16 emits longer code and a false warning. */
+        tally_real other[TALLY_LANES];
+
+        UNROLLED
+        for (size_t lane = 0; lane < TALLY_LANES; lane++)
+            other[lane] = x[lane ^ half];
+        x += load(other);
+    }
+    return x[0];
+}
+
+#endif

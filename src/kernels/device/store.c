@@ -1,0 +1,47 @@
+/* store.c — a result, as numbers or as bits, scaled and written to a program's tensors. */
+
+#include "kernels/device/tensors.h"
+
+/* The mask may be NULL. */
+INLINE void expand_block(const uint64_t *bits, const uint64_t *mask, size_t count,
+                         tally_real *own)
+{
+    UNROLLED
+    for (size_t w = 0; w < BLOCK_WORDS; w++) {
+        const bool exists = w * WORD < count;
+        const uint64_t minus = exists ? bits[w] : 0;
+
+        UNROLLED
+        for (size_t at = 0; at < WORD; at += TALLY_LANES) {
+            tally_lanes x = tally_lanes_choose(tally_lanes_where(minus >> at),
+                                               repeat(-1), repeat(1));
+
+            if (mask && exists)
+                x = tally_lanes_choose(tally_lanes_where(mask[w] >> at), x, repeat(0));
+            lanes_put(x, own, w * WORD + at);
+        }
+    }
+}
+
+KERNEL_FUNCTION kernel_store(const void *arguments, size_t first, size_t end)
+{
+    store_arguments a = *(const store_arguments *)arguments;
+    const tally_span part = span_of_items(a.span, first, end);
+    OWN_BLOCK(own);
+
+    EACH_OWN (k, i, 0, BLOCK)
+        own[k] = 1;
+    for (size_t at = 0; at < part.count; at += BLOCK) {
+        const size_t start = part.first + at, count = least(part.count - at, BLOCK);
+
+        if (a.values) {
+            EACH_OWN (k, i, 0, count)
+                own[k] = a.values[start - a.span.first + i];
+        } else if (a.bits && a.mask) {
+            expand_block(a.bits + start / WORD, a.mask + start / WORD, count, own);
+        } else if (a.bits) {
+            expand_block(a.bits + start / WORD, nullptr, count, own);
+        }
+        write_block(&a.tensors, start, count, own);
+    }
+}
