@@ -103,7 +103,8 @@ TALLY_API tally_status tally_sync_reduce(tally_sync *s, double rate,
  * scale     multiplies the results, unless they are signs
  *
  * send and summarize are local, but the first step must not use send.  summarize takes all
- * tensors, and borrows its arrays until complete returns.  All ranks pass the same `kind`. */
+ * tensors.  Both borrow the memory of the tensors, and of `earlier`, until complete returns.  All
+ * ranks pass the same `kind`. */
 typedef enum tally_sync_result {
     TALLY_SYNC_MEAN,
     TALLY_SYNC_SIGNS,        /* numbers are scaled to the size of signs */
@@ -124,9 +125,58 @@ TALLY_API tally_status tally_sync_complete(tally_sync *s, double rate,
                                            const double *summary,
                                            tally_sync_result kind, double scale);
 
+/* The type of the values of tensor i, and of its `earlier`, in the calls of reduce, send and
+ * summarize that follow.  At first it is tally_real.  It may differ between ranks and steps.  After
+ * open; local. */
+typedef enum tally_sync_type {
+    TALLY_SYNC_FLOAT32,
+    TALLY_SYNC_FLOAT64,
+    TALLY_SYNC_BFLOAT16,
+    TALLY_SYNC_FLOAT16
+} tally_sync_type;
+
+TALLY_API tally_status tally_sync_set_type(tally_sync *s, size_t i,
+                                           tally_sync_type type);
+
+/* The same three calls for tensors in the memory of one NVIDIA GPU.  The arrays of pointers and of
+ * weights, and the summary, are in host memory.
+ *
+ * stream    a cudaStream_t or CUstream of the GPU's primary context, which is the CUDA runtime's;
+ *           NULL: the default stream.  A call queues its work there, and returns when that is
+ *           done.  complete uses the stream of summarize.
+ *
+ * The vote and scaled signs keep their error feedback on the GPU, and copy only their messages.
+ * Other methods copy the gradient to the host.  Results and saved states have the same bits as with
+ * tensors in host memory, so ranks may use either, and may change between steps.
+ *
+ * The first pointer loads the CUDA driver and NVRTC, compiles the kernels, and compares their
+ * results with the CPU's.  Returns TALLY_UNSUPPORTED if one of these libraries is missing or CUDA
+ * fails, and TALLY_MISMATCH if a result differs.  After that, as after any failure within a step,
+ * close s and exit with an error, which ends the other ranks. */
+TALLY_API tally_status tally_sync_reduce_cuda(tally_sync *s, double rate,
+                                              void *const *tensors,
+                                              const double *weights, void *stream);
+TALLY_API tally_status tally_sync_send_cuda(tally_sync *s, double rate, size_t count,
+                                            const size_t *indices, void *const *tensors,
+                                            const void *const *earlier,
+                                            const double *weights, void *stream);
+TALLY_API tally_status tally_sync_summarize_cuda(tally_sync *s, void *const *tensors,
+                                                 const void *const *earlier,
+                                                 const double *weights, double *summary,
+                                                 void *stream);
+
+/* Takes GPU memory from the program, such as from a framework's cache, and not from the driver.
+ * `allocate` returns memory of the tensors' GPU that is ready for the stream of the current call and
+ * aligned to 16 bytes, or NULL.  Both are called only within calls on s.  Before the first step. */
+TALLY_API void tally_sync_allocator(tally_sync *s,
+                                    void *(*allocate)(void *context, size_t bytes),
+                                    void (*release)(void *context, void *at),
+                                    void *context);
+
 /* Before complete: 1 if two thirds of the rows of tensor i have next to no gradient, as in an
- * embedding table, which a vote learns badly; -1 if not; 0 if it has no gradient.  Local. */
-TALLY_API int tally_sync_is_table(const tally_sync *s, size_t i);
+ * embedding table, which a vote learns badly; -1 if not; 0 if it has no gradient, or after a
+ * failure, which complete then returns.  Local. */
+TALLY_API int tally_sync_is_table(tally_sync *s, size_t i);
 
 /* Reports that the weights were updated, on all ranks or on none.  Each tally_sync_reduce between
  * two updates then has its own error feedback, so a discarded result affects no other.  Local. */

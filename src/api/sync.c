@@ -2,7 +2,7 @@
  *
  * The program reports tensors in any order, and may leave some out.  This file turns that
  * into the contiguous range that the gradient synchronizer expects, and keeps the job's
- * records.  Nothing allocates after the first step has begun. */
+ * records.  Only the first step of a kind allocates. */
 
 #include "api/sync.h"
 
@@ -126,6 +126,26 @@ tally_status program_plan(tally_run *run, const tally_comm *comm,
     return plan_apply(run->config, &facts, NULL);
 }
 
+static tally_status open_arrays(tally_sync *s)
+{
+    const size_t n = s->layout.count;
+    tally_arena *arena = &s->arena;
+
+    s->ready = tally_arena_allocate(arena, n, sizeof *s->ready);
+    s->inputs = tally_arena_allocate(arena, n, sizeof *s->inputs);
+    s->summary = tally_arena_allocate(arena, 2 + 4 * n, sizeof *s->summary);
+    s->types = tally_arena_allocate(arena, n, sizeof *s->types);
+    s->work.indices = tally_arena_allocate(arena, n, sizeof *s->work.indices);
+    s->work.tensors = tally_arena_allocate(arena, n, sizeof *s->work.tensors);
+    s->work.sums = tally_arena_allocate(arena, n, sizeof *s->work.sums);
+    s->work.spans = tally_arena_allocate(arena, n, sizeof *s->work.spans);
+    TALLY_TRY(tally_arena_check(arena, "an exchange of %zu tensors", n));
+    for (size_t i = 0; i < n; i++)
+        s->types[i] = DEVICE_REAL;
+    s->device = &device_host;
+    return device_sums_open(&s->sums, s->device, &s->layout);
+}
+
 static tally_status open_local(tally_sync *s)
 {
     const tally_layout *layout = &s->layout;
@@ -149,14 +169,8 @@ static tally_status open_local(tally_sync *s)
     whole |= tally_spec_provides(&tally_codec_family, o->codec, "per_tensor_messages");
     TALLY_TRY(tally_plan(layout, whole ? 0 : o->bucket * 1024, &s->buckets,
                          &s->bucket_count));
-    s->gradient =
-        (gradient_sync){.exchange = &s->exchange,
-                        .buffer = tally_allocate(layout->length, sizeof(tally_real))};
-    s->ready = calloc(layout->count, sizeof *s->ready);
-    s->summary = tally_allocate(2 + 4 * layout->count, sizeof *s->summary);
-    if (s->gradient.buffer && s->ready && s->summary) return TALLY_OK;
-    return TALLY_FAIL(MEMORY, "no memory for the gradient of %zu weights",
-                      layout->length);
+    s->gradient = (gradient_sync){.exchange = &s->exchange};
+    return open_arrays(s);
 }
 
 /* Also after a restored state has changed the options. */
@@ -165,6 +179,7 @@ static tally_status open_exchange(tally_sync *s)
     const tally_config *o = s->options;
 
     tally_exchange_close(&s->exchange);
+    device_exchange_close(&s->on_device);
     s->exchange = (tally_exchange){
         .codec = o->codec, .aggregate = o->aggregate, .in_place = true};
     tally_state_close(&s->passes);
@@ -282,30 +297,62 @@ tally_status sync_prepare_step(tally_sync *s)
     return sync_guard(s, agree_on_state(s));
 }
 
-tally_status tally_sync_begin(tally_sync *s, double rate, tally_real **g)
+static tally_status open_buffer(tally_sync *s)
 {
-    TALLY_TRY(sync_prepare_step(s));
-    const uint64_t lag =
-        s->passes.count ? ((sync_pass *)s->passes.at[PASS_CURRENT])->lag : 0;
+    if (!s->gradient.buffer)
+        s->gradient.buffer = tally_allocate(s->layout.length, sizeof(tally_real));
+    if (s->gradient.buffer) return TALLY_OK;
+    return TALLY_FAIL(MEMORY, "no memory for the gradient of %zu weights",
+                      s->layout.length);
+}
 
-    s->began = tally_now(s->comm);
-    if (s->last_ended <= 0) s->last_ended = s->began;
-    TALLY_TRY(gradient_sync_begin(&s->gradient, s->step - lag, rate, g));
+/* The steps that the current state has seen. */
+static uint64_t round_of(const tally_sync *s)
+{
+    const sync_pass *pass = s->passes.count ? s->passes.at[PASS_CURRENT] : NULL;
+
+    return s->step - (pass ? pass->lag : 0);
+}
+
+static void enter_step(tally_sync *s, double began)
+{
+    s->began = began;
+    if (s->last_ended <= 0) s->last_ended = began;
     memset(s->ready, 0, s->layout.count * sizeof *s->ready);
     s->first_ready = s->layout.count;
     s->in_step = true;
+}
+
+tally_status tally_sync_begin(tally_sync *s, double rate, tally_real **g)
+{
+    TALLY_TRY(sync_prepare_step(s));
+    TALLY_TRY(sync_guard(s, open_buffer(s)));
+    TALLY_TRY(sync_guard(s, device_state_fetch(&s->on_device.state)));
+    const double began = tally_now(s->comm);
+
+    TALLY_TRY(gradient_sync_begin(&s->gradient, round_of(s), rate, g));
+    enter_step(s, began);
     return TALLY_OK;
 }
 
-tally_status sync_mark_ready(tally_sync *s, size_t i)
+tally_status sync_begin_on_device(tally_sync *s, double rate)
+{
+    TALLY_TRY(sync_prepare_step(s));
+    TALLY_TRY(sync_open_on_device(s));
+    if (!s->on_device.method->has_kernels) TALLY_TRY(open_buffer(s));
+    const double began = tally_now(s->comm);
+
+    TALLY_TRY(device_exchange_begin(&s->on_device, round_of(s), rate));
+    enter_step(s, began);
+    s->is_on_device = true;
+    return TALLY_OK;
+}
+
+void sync_mark_ready(tally_sync *s, size_t i)
 {
     s->ready[i] = true;
     while (s->first_ready > 0 && s->ready[s->first_ready - 1])
         s->first_ready--;
-    if (s->first_ready > i) return TALLY_OK;
-    const size_t first = s->layout.tensors[s->first_ready].span.first;
-
-    return sync_guard(s, gradient_sync_ready(&s->gradient, first));
 }
 
 tally_status tally_sync_ready(tally_sync *s, size_t i)
@@ -317,7 +364,7 @@ tally_status tally_sync_ready(tally_sync *s, size_t i)
     if (i >= layout->count)
         return TALLY_FAIL(OPTION, "there is no tensor %zu: only %zu were declared", i,
                           layout->count);
-    if (!s->in_step)
+    if (!s->in_step || s->is_on_device)
         return TALLY_FAIL(
             OPTION,
             "%s was marked ready outside of a step: call tally_sync_begin first",
@@ -325,7 +372,11 @@ tally_status tally_sync_ready(tally_sync *s, size_t i)
     if (s->ready[i])
         return TALLY_FAIL(OPTION, "%s was marked ready for the second time in one step",
                           layout->tensors[i].name);
-    TALLY_TRY(sync_mark_ready(s, i));
+    sync_mark_ready(s, i);
+    if (s->first_ready <= i)
+        TALLY_TRY(sync_guard(
+            s, gradient_sync_ready(&s->gradient,
+                                   layout->tensors[s->first_ready].span.first)));
     TALLY_TRY(sync_guard(s, tally_poll(s->comm)));
     sync_count_exchange(s, begin);
     return TALLY_OK;
@@ -342,7 +393,7 @@ tally_status sync_end_step(tally_sync *s, double begin)
     uint64_t every = s->options->log_every ? s->options->log_every : 100;
     double now = tally_now(s->comm);
 
-    s->in_step = false;
+    s->in_step = s->is_on_device = false;
     s->spent.gradient += begin - s->began;
     s->spent.exchange += now - begin;
     s->spent.steps += now - s->last_ended;
@@ -358,7 +409,7 @@ tally_status tally_sync_finish(tally_sync *s, tally_real **agreed)
     double begin = tally_now(s->comm);
 
     TALLY_TRY(sync_guard(s, TALLY_OK));
-    if (!s->in_step)
+    if (!s->in_step || s->is_on_device)
         return TALLY_FAIL(OPTION,
                           "no step is in progress: call tally_sync_begin first");
     TALLY_TRY(
@@ -430,6 +481,7 @@ void tally_sync_close(tally_sync *s)
 {
     if (!s) return;
     tally_exchange_close(&s->exchange);
+    sync_close_devices(s);
     /* The other ranks may still wait for this one. */
     if (s->failure && s->given->size > 1) s->given->ragged = true;
     tally_metrics_close(s->metrics);
@@ -443,8 +495,7 @@ void tally_sync_close(tally_sync *s)
     tally_layout_close(&s->layout);
     free(s->buckets);
     free(s->gradient.buffer);
-    free(s->ready);
-    free(s->summary);
+    tally_arena_free(&s->arena);
     tally_state_close(&s->passes);
     free(s);
 }
@@ -459,6 +510,9 @@ static tally_status describe_state(tally_sync *s, tally_program_state *state)
         return TALLY_FAIL(OPTION, "%s is available only after tally_sync_open", what);
     if (s->in_step)
         return TALLY_FAIL(OPTION, "%s is available only between steps", what);
+    const tally_status fetched = device_state_fetch(&s->on_device.state);
+
+    if (fetched) return s->failure = fetched;
     *state = (tally_program_state){
         .what = what,
         .run = &s->settings,

@@ -7,21 +7,26 @@
 #include "tally/sync.h"
 
 #include "api/sync_passes.h"
-#include "parallel/buckets/gradient_sync.h"
+#include "base/allocation.h"
+#include "kernels/device/sums.h"
+#include "parallel/device/device_exchange.h"
 #include "run/health/stall.h"
 
-/* A gradient in the program's memory, and the arrays of all: see tally_sync_summarize. */
+/* A gradient in the program's memory: see tally_sync_summarize. */
 typedef struct sync_input {
-    tally_real *values;
-    const tally_real *earlier;
+    void *values;
+    const void *earlier;
     double weight;
+    device_type type;
 } sync_input;
 
-typedef struct sync_inputs {
-    tally_real *const *values;
-    const tally_real *const *earlier;
-    const double *weights;
-} sync_inputs;
+/* Arrays with an entry for each tensor, which a call may use as it likes. */
+typedef struct sync_workspace {
+    size_t *indices;
+    device_tensor *tensors;
+    double *sums;
+    tally_span *spans;
+} sync_workspace;
 
 struct tally_sync {
     /* What the program sets before open. */
@@ -29,6 +34,7 @@ struct tally_sync {
     tally_objective objective; /* empty: says that the program has the gradient */
     tally_layout layout;
     tally_observer observer;
+    device_allocator allocator;
 
     /* Set by open; owned unless noted. */
     bool opened, watched, is_exact, returns_signs;
@@ -40,21 +46,34 @@ struct tally_sync {
     tally_span *buckets;
     size_t bucket_count;
     tally_exchange exchange;
-    gradient_sync gradient; /* its buffer also receives the result */
+    gradient_sync
+        gradient; /* its buffer, once a step needs one, also receives the result */
     tally_state passes;
     stall_monitor stall;
     struct tally_folder *folder;
     struct tally_metrics *metrics;
     struct tally_timeline *timeline;
+    tally_arena arena; /* holds the arrays that have an entry for each tensor */
+    device_type *types;
+    sync_workspace work;
+
+    /* Where the tensors are: see sync_memory.c. */
+    device *device; /* the host, or the accelerator */
+    device *accelerator;
+    int gpu;      /* its number; -1: it was given, and takes all calls for a GPU */
+    void *stream; /* of the latest call */
+    device_sums sums;
+    device_exchange on_device; /* opened by the first step that needs it */
 
     /* The current step. */
-    tally_status failure; /* of a step, whose messages may still be pending */
-    bool in_step;
-    bool *ready;        /* of each tensor */
-    size_t first_ready; /* tensors [first_ready, count) are all ready */
+    tally_status failure;       /* of a step, whose messages may still be pending */
+    bool in_step, is_on_device; /* the latter: not by tally_sync_begin */
+    bool *ready;                /* of each tensor */
+    size_t first_ready;         /* tensors [first_ready, count) are all ready */
     double began, last_ended;
-    sync_inputs inputs;
-    double *summary; /* of this rank */
+    sync_input *inputs;
+    bool is_summarized; /* all inputs are set */
+    double *summary;    /* of this rank */
 
     uint64_t step;  /* finished steps, with those before a restored state */
     uint64_t taken; /* finished steps of this process */
@@ -76,12 +95,49 @@ tally_status sync_guard(tally_sync *s, tally_status status);
 /* Precedes the first collective of a step.  Collective. */
 tally_status sync_prepare_step(tally_sync *s);
 
-/* tally_sync_ready without its checks, and without a poll. */
-tally_status sync_mark_ready(tally_sync *s, size_t i);
+/* tally_sync_begin for the program's own tensors. */
+tally_status sync_begin_on_device(tally_sync *s, double rate);
 
-/* tally_sync_reduce without error feedback. */
-tally_status sync_reduce_in_place(tally_sync *s, double rate,
-                                  tally_real *const *tensors, const double *weights);
+/* Updates s->ready and s->first_ready. */
+void sync_mark_ready(tally_sync *s, size_t i);
+
+/* ---- sync_memory.c ---- */
+
+/* Makes s take the calls for a GPU to that device, which it then owns.  Before the first of them. */
+tally_status sync_use_accelerator(tally_sync *s, device *d);
+
+/* Opens s->on_device, unless it is open. */
+tally_status sync_open_on_device(tally_sync *s);
+void sync_close_devices(tally_sync *s);
+
+/* ---- sync_gradients.c: the calls of tally/sync.h, on s->inputs ---- */
+
+/* Of the first `count` of s->work.indices, which are not ready. */
+tally_status sync_send(tally_sync *s, double rate, size_t count);
+tally_status sync_summarize(tally_sync *s, double *summary);
+tally_status sync_complete(tally_sync *s, double rate, const double *summary,
+                           tally_sync_result kind, double scale);
+tally_status sync_reduce(tally_sync *s, double rate);
+tally_status sync_find_table(tally_sync *s, size_t i, int *verdict);
+
+/* Input i for a kernel. */
+static inline device_tensor sync_tensor(const tally_sync *s, size_t i, double factor)
+{
+    const sync_input in = s->inputs[i];
+
+    return (device_tensor){s->layout.tensors[i].span, in.values, in.earlier,
+                           (tally_real)factor, in.type};
+}
+
+/* ---- sync_reduce.c ---- */
+
+/* Whether s->inputs are vectors of tally_real in host memory, for an exchange without kernels. */
+bool sync_can_reduce_in_place(const tally_sync *s);
+
+/* Their whole step, without error feedback. */
+tally_status sync_reduce_in_place(tally_sync *s, double rate);
+
+/* ---- records ---- */
 
 /* Records the time since `begin` as that of the exchange. */
 void sync_count_exchange(tally_sync *s, double begin);

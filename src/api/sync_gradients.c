@@ -7,20 +7,21 @@
  * - The state of a tensor that no rank has used sits out the step.
  *
  * The summary has the number of ranks that have begun to send, and then for each tensor its
- * magnitude and that of what is sent. */
+ * magnitude and that of what is sent.
+ *
+ * This file decides, and the device passes over the gradient: to measure it, to send it, and to store
+ * the result. */
 
 #include "api/sync.h"
-#include "base/allocation.h"
 #include "base/spec/pairs.h"
 #include "base/text.h"
-#include "kernels/vector/arrays.h"
 
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum { OUTLIER = 8, MAX_STREAK = 8, MEAN_STEPS = 30, LANES = 32 };
+enum { OUTLIER = 8, MAX_STREAK = 8, MEAN_STEPS = 30 };
 
 /* With fewer, the inactive units of a ReLU layer often look like unused rows. */
 enum { MIN_TABLE_ROWS = 32 };
@@ -28,23 +29,6 @@ enum { MIN_TABLE_ROWS = 32 };
 /* The majority of so many voters, times the mean magnitude, is about the gradient over time. */
 static const double UNIT_GAIN_VOTERS = 8;
 static const double GAIN_PER_SIZE = 1.125; /* larger votes cancel more often */
-
-/* Of v - earlier; earlier may be NULL. */
-static double sum_magnitudes(const tally_real *v, const tally_real *earlier, size_t n)
-{
-    tally_real lanes[LANES] = {0};
-    const size_t full = earlier ? 0 : n - n % LANES;
-    double sum = 0;
-
-    for (size_t i = 0; i < full; i += LANES)
-        for (size_t k = 0; k < LANES; k++)
-            lanes[k] += (tally_real)fabs((double)v[i + k]);
-    for (size_t i = full; i < n; i++)
-        sum += fabs((double)(earlier ? v[i] - earlier[i] : v[i]));
-    for (size_t k = 0; k < LANES; k++)
-        sum += (double)lanes[k];
-    return sum;
-}
 
 /* Whether outliers have lasted for as long as the mean that they are compared with, or MAX_STREAK steps. */
 static bool has_moved(int *streak, int age, double ratio)
@@ -75,124 +59,159 @@ static bool is_ordinary(double magnitude)
     return magnitude > 0 && isfinite(magnitude);
 }
 
-static void measure(tally_sync *s, size_t i, sync_input in)
+/* ---- magnitudes ---- */
+
+static tally_status sum_one(tally_sync *s, device *d, device_tensor t, bool squares,
+                            double *sum)
 {
-    const size_t n = s->layout.tensors[i].span.count;
-    double *own = s->summary + 1 + 2 * i;
-
-    own[0] = in.values && n && fabs(in.weight) > 0 ? fabs(in.weight) : 0;
-    if (in.values && own[0] > 0 && !s->is_exact)
-        own[0] *= sum_magnitudes(in.values, in.earlier, n) / (double)n;
-    /* A gradient that the program never clears keeps an old overflow, which must not skip every step. */
-    if (!isfinite(own[0]) && in.earlier &&
-        !isfinite(sum_magnitudes(in.earlier, NULL, n)))
-        own[0] = 0;
-    own[1] = own[0];
-    if (!s->passes.count || !is_ordinary(own[0])) return;
-    sync_level level = ((sync_pass *)s->passes.at[PASS_CURRENT])->levels[i];
-
-    own[1] = update_level(&level, own[0]);
+    return device_sum_magnitudes(&s->sums, d, (device_tensors){&t, 1}, squares, sum);
 }
 
-static tally_status send(tally_sync *s, size_t i, sync_input in)
+static double weight_of(const tally_sync *s, size_t i)
 {
-    const tally_span span = s->layout.tensors[i].span;
-    const double *own = s->summary + 1 + 2 * i;
-    const tally_real weight =
-        (tally_real)(own[1] < own[0] ? in.weight * own[1] / own[0] : in.weight);
-    tally_real *to = s->gradient.g + span.first;
+    const sync_input in = s->inputs[i];
+    const bool counts = in.values && s->layout.tensors[i].span.count;
 
-    if (!in.values || own[0] <= 0) {
-        tally_vector_zero(span.count, to);
-    } else {
-        tally_vector_scale(weight, in.values, span.count, to);
-        if (in.earlier) tally_vector_add(-weight, in.earlier, span.count, to);
+    return counts && fabs(in.weight) > 0 ? fabs(in.weight) : 0;
+}
+
+/* A gradient that the program never clears keeps an old overflow, which must not skip every step. */
+static tally_status ignore_old_overflow(tally_sync *s, size_t i, double *magnitude)
+{
+    device_tensor earlier = sync_tensor(s, i, 1);
+    double sum;
+
+    if (isfinite(*magnitude) || !earlier.earlier) return TALLY_OK;
+    memcpy((void *)&earlier.values, (const void *)&earlier.earlier, sizeof(void *));
+    earlier.earlier = NULL;
+    TALLY_TRY(sum_one(s, s->device, earlier, false, &sum));
+    if (!isfinite(sum)) *magnitude = 0;
+    return TALLY_OK;
+}
+
+static double magnitude_to_send(const tally_sync *s, size_t i, double magnitude)
+{
+    if (!s->passes.count || !is_ordinary(magnitude)) return magnitude;
+    sync_level level = ((const sync_pass *)s->passes.at[PASS_CURRENT])->levels[i];
+
+    return update_level(&level, magnitude);
+}
+
+/* Writes the summary of the first `count` of s->work.indices. */
+static tally_status measure(tally_sync *s, size_t count)
+{
+    const sync_workspace w = s->work;
+
+    for (size_t k = 0; k < count; k++) {
+        w.tensors[k] = sync_tensor(s, w.indices[k], 1);
+        if (s->is_exact || weight_of(s, w.indices[k]) <= 0) w.tensors[k].span.count = 0;
     }
-    return sync_mark_ready(s, i);
+    TALLY_TRY(device_sum_magnitudes(&s->sums, s->device,
+                                    (device_tensors){w.tensors, count}, false, w.sums));
+    for (size_t k = 0; k < count; k++) {
+        const size_t i = w.indices[k], n = w.tensors[k].span.count;
+        double *own = s->summary + 1 + 2 * i;
+
+        own[0] = weight_of(s, i) * (n ? w.sums[k] / (double)n : 1);
+        TALLY_TRY(ignore_old_overflow(s, i, own));
+        own[1] = magnitude_to_send(s, i, own[0]);
+    }
+    return TALLY_OK;
 }
 
 static tally_status select_pass(tally_sync *s)
 {
-    TALLY_TRY(sync_guard(s, TALLY_OK));
-    return s->in_step ? TALLY_OK
-                      : sync_passes_select(&s->passes, &s->exchange, s->step);
+    if (s->in_step) return TALLY_OK;
+    return sync_passes_select(&s->passes, &s->exchange, &s->on_device.state, s->step);
 }
 
-static sync_input input_of(sync_inputs in, size_t k)
+tally_status sync_summarize(tally_sync *s, double *summary)
 {
-    return (sync_input){in.values[k], in.earlier ? in.earlier[k] : NULL, in.weights[k]};
-}
+    size_t count = 0;
 
-tally_status tally_sync_send(tally_sync *s, double rate, size_t count,
-                             const size_t *indices, tally_real *const *tensors,
-                             const tally_real *const *earlier, const double *weights)
-{
-    const sync_inputs in = {tensors, earlier, weights};
-    const double begin = tally_now(s->comm);
-    tally_real *g;
-
-    if (s->bucket_count < 2) return TALLY_OK;
     TALLY_TRY(select_pass(s));
-    for (size_t k = 0; k < count; k++) {
-        const size_t i = indices[k];
-
-        if (i >= s->layout.count || (s->in_step && s->ready[i])) continue;
-        measure(s, i, input_of(in, k));
-        if (!s->is_exact && !is_ordinary(s->summary[1 + 2 * i])) continue;
-        if (!s->in_step) TALLY_TRY(tally_sync_begin(s, rate, &g));
-        TALLY_TRY(send(s, i, input_of(in, k)));
-    }
-    if (s->in_step) TALLY_TRY(sync_guard(s, tally_poll(s->comm)));
-    sync_count_exchange(s, begin);
-    return TALLY_OK;
-}
-
-tally_status tally_sync_summarize(tally_sync *s, tally_real *const *tensors,
-                                  const tally_real *const *earlier,
-                                  const double *weights, double *summary)
-{
-    TALLY_TRY(select_pass(s));
-    s->inputs = (sync_inputs){tensors, earlier, weights};
     for (size_t i = 0; i < s->layout.count; i++)
-        if (!s->in_step || !s->ready[i]) measure(s, i, input_of(s->inputs, i));
+        if (!s->in_step || !s->ready[i]) s->work.indices[count++] = i;
+    TALLY_TRY(measure(s, count));
     s->summary[0] = s->in_step;
     memcpy(summary, s->summary,
            (s->is_exact ? 1 : 1 + 2 * s->layout.count) * sizeof *summary);
     return TALLY_OK;
 }
 
-int tally_sync_is_table(const tally_sync *s, size_t i)
+tally_status sync_find_table(tally_sync *s, size_t i, int *verdict)
 {
-    if (!s->inputs.values || i >= s->layout.count ||
-        !is_ordinary(s->summary[1 + 2 * i]))
-        return 0;
     const tally_tensor *t = &s->layout.tensors[i];
-    const size_t rows = t->shape[0], width = t->shape[1];
-    const tally_real *v = s->inputs.values[i];
-    size_t unused = 0;
+    const size_t rows = t->shape[0];
+    device_tensor gradient = sync_tensor(s, i, 1);
+    size_t unused;
+    double sum;
 
-    if (t->dimensions != 2 || rows < MIN_TABLE_ROWS) return -1;
+    *verdict = is_ordinary(s->summary[1 + 2 * i]) ? -1 : 0;
+    if (!*verdict || t->dimensions != 2 || rows < MIN_TABLE_ROWS) return TALLY_OK;
+    gradient.earlier = NULL;
+    TALLY_TRY(sum_one(s, s->device, gradient, false, &sum));
     /* A penalty on the weights reaches every row. */
-    const double small = sum_magnitudes(v, NULL, t->span.count) / (double)rows / 16;
+    TALLY_TRY(device_count_small_rows(&s->sums, s->device, gradient, t->shape[1],
+                                      sum / (double)rows / 16, &unused));
+    if (3 * unused > 2 * rows) *verdict = 1;
+    return TALLY_OK;
+}
 
-    for (size_t row = 0; row < rows; row++)
-        unused += sum_magnitudes(v + row * width, NULL, width) < small;
-    return 3 * unused > 2 * rows ? 1 : -1;
+/* ---- sending ---- */
+
+/* With `omits`, zeros are sent in its place. */
+static tally_status add(tally_sync *s, size_t i, bool omits)
+{
+    const double *own = s->summary + 1 + 2 * i, weight = s->inputs[i].weight;
+    device_tensor t =
+        sync_tensor(s, i, own[1] < own[0] ? weight * own[1] / own[0] : weight);
+
+    if (omits || own[0] <= 0) t.values = NULL;
+    TALLY_TRY(device_exchange_add(&s->on_device, i, t));
+    sync_mark_ready(s, i);
+    if (!device_exchange_has_batch(&s->on_device)) return TALLY_OK;
+    return device_exchange_send(&s->on_device, s->first_ready);
+}
+
+tally_status sync_send(tally_sync *s, double rate, size_t count)
+{
+    const double begin = tally_now(s->comm);
+
+    TALLY_TRY(select_pass(s));
+    TALLY_TRY(measure(s, count));
+    for (size_t k = 0; k < count; k++) {
+        const size_t i = s->work.indices[k];
+
+        if (!s->is_exact && !is_ordinary(s->summary[1 + 2 * i])) continue;
+        if (!s->in_step) TALLY_TRY(sync_begin_on_device(s, rate));
+        if (!s->ready[i]) TALLY_TRY(add(s, i, false));
+    }
+    if (s->in_step) {
+        TALLY_TRY(device_exchange_send(&s->on_device, s->first_ready));
+        TALLY_TRY(tally_poll(s->comm));
+    }
+    sync_count_exchange(s, begin);
+    return TALLY_OK;
+}
+
+/* Sends what is left: zeros if the result is not wanted. */
+static tally_status exchange(tally_sync *s, double rate, bool is_wanted, bool is_table)
+{
+    const double begin = tally_now(s->comm);
+
+    if (!s->in_step) TALLY_TRY(sync_begin_on_device(s, rate));
+    for (size_t i = s->layout.count; i-- > 0;) {
+        /* Where a vote outvotes a gradient that is not finite, the mean of a table omits it. */
+        const bool omits = !is_wanted || (is_table && !isfinite(s->summary[1 + 2 * i]));
+
+        if (!s->ready[i]) TALLY_TRY(add(s, i, omits));
+    }
+    TALLY_TRY(device_exchange_finish(&s->on_device));
+    return sync_end_step(s, fmax(begin, s->began));
 }
 
 /* ---- the result ---- */
-
-/* Swaps the state of the idle tensors with `other`, unless that is NULL.  Returns its bytes. */
-static size_t swap_idle(tally_sync *s, const double *all, unsigned char *other)
-{
-    size_t bytes = 0;
-
-    for (size_t i = 0; s->passes.count && i < s->layout.count; i++)
-        if (all[2 * i] <= 0)
-            bytes += sync_swap_span(&s->exchange, s->layout.tensors[i].span,
-                                    other ? other + bytes : NULL);
-    return bytes;
-}
 
 /* Returns the ratio of the whole gradient to its usual magnitude if that has moved, and else 1. */
 static double update_means(tally_sync *s, const double *all)
@@ -236,69 +255,82 @@ static double vote_gain(const tally_sync *s)
            pow(UNIT_GAIN_VOTERS / s->comm->size, 0.25);
 }
 
-/* The factor that makes the used rows of a table about as large as signs. */
-static double like_signs(const tally_real *v, size_t n)
+/* The factor that makes the used rows of a table about as large as signs: the sum of the magnitudes
+ * over that of the squares.  These are of values around 1, or they might not fit a float. */
+static tally_status like_signs(tally_sync *s, size_t i, double *factor)
 {
-    double squares = 0;
+    const device_result r = s->on_device.result;
+    const tally_span span = s->layout.tensors[i].span;
+    device_tensor result = {span, r.values + span.first, NULL, 1, DEVICE_REAL};
+    double sum, squares;
 
-    for (size_t i = 0; i < n; i++)
-        squares += (double)v[i] * (double)v[i];
-    return squares > 0 ? sum_magnitudes(v, NULL, n) / squares : 0;
+    *factor = 0;
+    TALLY_TRY(sum_one(s, r.device, result, false, &sum));
+    if (!(sum > 0)) return TALLY_OK;
+    const double unit = ldexp(1, -ilogb(fmax(sum / (double)span.count, 0x1p-120)));
+
+    result.factor = (tally_real)unit;
+    TALLY_TRY(sum_one(s, r.device, result, true, &squares));
+    if (squares > 0) *factor = sum * unit * unit / squares;
+    return TALLY_OK;
 }
 
-static void store_results(tally_sync *s, const double *all, tally_sync_result kind,
-                          double scale)
+/* What all results of a step share. */
+typedef struct scaling {
+    tally_sync_result kind;
+    double scale, move, gain;
+    bool has_moved;
+} scaling;
+
+/* all: the tensor's two values of the summary. */
+static tally_status factor_of(tally_sync *s, size_t i, const double *all, scaling c,
+                              double *factor)
 {
-    const double move = s->passes.count ? update_means(s, all) : 1, gain = vote_gain(s);
     const tally_real *means = tally_sync_magnitudes(s);
-    const bool has_moved = move < 1 || move > 1;
     const tally_aggregate_ops *rule = s->exchange.aggregator.ops;
-    const bool shows_spikes = kind == TALLY_SYNC_MEAN && !(rule && rule->robust);
+    const bool shows_spikes = c.kind == TALLY_SYNC_MEAN && !(rule && rule->robust);
+
+    *factor = c.scale * fmin(c.move, 1);
+    if (all[0] <= 0 && (s->passes.count || !s->returns_signs))
+        *factor = 0;
+    else if (s->returns_signs && c.kind != TALLY_SYNC_SCALED_SIGNS)
+        *factor = 1;
+    else if (s->returns_signs)
+        *factor =
+            c.scale * c.gain * (means && !c.has_moved ? (double)means[i] : all[1]);
+    else if (c.kind == TALLY_SYNC_SIGNS)
+        return like_signs(s, i, factor);
+    else if (shows_spikes && all[1] < all[0])
+        *factor *= all[0] / all[1];
+    return TALLY_OK;
+}
+
+static tally_status store_results(tally_sync *s, const double *all,
+                                  tally_sync_result kind, double scale)
+{
+    const double move = s->passes.count ? update_means(s, all) : 1;
+    const scaling c = {kind, scale, move, vote_gain(s), move < 1 || move > 1};
 
     for (size_t i = 0; i < s->layout.count; i++) {
-        const tally_span span = s->layout.tensors[i].span;
-        const tally_real *result = s->gradient.buffer + span.first;
-        const sync_input in = input_of(s->inputs, i);
-        double factor = scale * fmin(move, 1);
+        double factor = 0;
 
-        if (!in.values) continue;
-        if (s->is_exact)
-            factor = scale;
-        else if (all[2 * i] <= 0 && (s->passes.count || !s->returns_signs))
-            factor = 0;
-        else if (s->returns_signs && kind != TALLY_SYNC_SCALED_SIGNS)
-            factor = 1;
-        else if (s->returns_signs)
-            factor = scale * gain *
-                     (means && !has_moved ? (double)means[i] : all[2 * i + 1]);
-        else if (kind == TALLY_SYNC_SIGNS)
-            factor = like_signs(result, span.count);
-        else if (shows_spikes && all[2 * i + 1] < all[2 * i])
-            factor *= all[2 * i] / all[2 * i + 1];
-        tally_vector_scale((tally_real)factor, result, span.count, in.values);
-        if (in.earlier) tally_vector_add(1, in.earlier, span.count, in.values);
+        if (s->inputs[i].values) TALLY_TRY(factor_of(s, i, all + 2 * i, c, &factor));
+        s->work.tensors[i] = sync_tensor(s, i, factor);
     }
-    if (has_moved) sync_passes_clear(&s->passes, &s->exchange, s->step);
+    TALLY_TRY(device_exchange_store(&s->on_device, s->work.tensors, true));
+    if (!c.has_moved) return TALLY_OK;
+    return sync_passes_clear(&s->passes, &s->exchange, &s->on_device.state, s->step);
 }
 
-/* Sends what is left: zeros if the result is not wanted. */
-static tally_status exchange(tally_sync *s, double rate, bool is_wanted, bool is_table)
+/* The same factor for all tensors, times the result or else times 1. */
+static tally_status store_all(tally_sync *s, double factor, bool has_result)
 {
-    const double begin = tally_now(s->comm);
-    tally_real *g;
-
-    if (!s->in_step) TALLY_TRY(tally_sync_begin(s, rate, &g));
-    for (size_t i = s->layout.count; i-- > 0;) {
-        /* Where a vote outvotes a gradient that is not finite, the mean of a table omits it. */
-        const bool omits = !is_wanted || (is_table && !isfinite(s->summary[1 + 2 * i]));
-
-        if (!s->ready[i])
-            TALLY_TRY(send(s, i, omits ? (sync_input){0} : input_of(s->inputs, i)));
-    }
-    TALLY_TRY(
-        sync_guard(s, gradient_sync_finish_into(&s->gradient, s->gradient.buffer)));
-    return sync_end_step(s, fmax(begin, s->began));
+    for (size_t i = 0; i < s->layout.count; i++)
+        s->work.tensors[i] = sync_tensor(s, i, factor);
+    return device_exchange_store(&s->on_device, s->work.tensors, has_result);
 }
+
+/* ---- a step ---- */
 
 static tally_status drop(tally_sync *s, double rate, bool has_sent, bool has_overflowed)
 {
@@ -306,75 +338,78 @@ static tally_status drop(tally_sync *s, double rate, bool has_sent, bool has_ove
     sync_passes_note(&s->passes, has_overflowed ? SYNC_OVERFLOW
                                  : has_sent     ? SYNC_PASS
                                                 : SYNC_NOTHING_SENT);
-    for (size_t i = 0; has_overflowed && i < s->layout.count; i++)
-        for (size_t k = 0; s->inputs.values[i] && k < s->layout.tensors[i].span.count;
-             k++)
-            s->inputs.values[i][k] = (tally_real)NAN;
-    return TALLY_OK;
+    if (!has_overflowed) return TALLY_OK;
+    TALLY_TRY(sync_open_on_device(s));
+    return store_all(s, (double)NAN, false);
 }
 
-static tally_status complete(tally_sync *s, double rate, const double *summary,
-                             tally_sync_result kind, double scale)
+/* A step whose results are the exchange's own.  The inputs have been measured. */
+static tally_status reduce_plainly(tally_sync *s, double rate, double scale)
+{
+    TALLY_TRY(sync_prepare_step(s));
+    TALLY_TRY(sync_open_on_device(s));
+    if (!s->in_step && !(scale < 1 || scale > 1) && sync_can_reduce_in_place(s))
+        return sync_reduce_in_place(s, rate);
+    TALLY_TRY(exchange(s, rate, true, false));
+    return store_all(s, scale, true);
+}
+
+/* Lists in s->work.spans the tensors with a state that no rank has used. */
+static size_t find_idle(tally_sync *s, const double *all)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; s->passes.count && i < s->layout.count; i++)
+        if (all[2 * i] <= 0) s->work.spans[count++] = s->layout.tensors[i].span;
+    return count;
+}
+
+tally_status sync_complete(tally_sync *s, double rate, const double *summary,
+                           tally_sync_result kind, double scale)
 {
     const double *all = summary + 1;
+    device_state *state = &s->on_device.state;
 
     if (kind == TALLY_SYNC_REPEAT || kind == TALLY_SYNC_OVERFLOW)
         return drop(s, rate, summary[0] > 0, kind == TALLY_SYNC_OVERFLOW);
-    if (s->is_exact && !s->in_step && !s->inputs.earlier && !(scale < 1 || scale > 1))
-        return sync_reduce_in_place(s, rate, s->inputs.values, s->inputs.weights);
-    tally_real *g;
+    if (s->is_exact) return reduce_plainly(s, rate, scale);
+    if (!s->in_step) TALLY_TRY(sync_begin_on_device(s, rate));
+    const size_t idle = find_idle(s, all);
 
-    if (!s->in_step) TALLY_TRY(tally_sync_begin(s, rate, &g));
-    TALLY_SCOPED unsigned char *aside = tally_allocate(swap_idle(s, all, NULL), 1);
-
-    if (!aside)
-        return sync_guard(
-            s, TALLY_FAIL(MEMORY, "no memory for the state of unused tensors"));
-    swap_idle(s, all, aside);
+    TALLY_TRY(device_state_set_aside(state, s->work.spans, idle));
     TALLY_TRY(exchange(s, rate, true, kind == TALLY_SYNC_SIGNS && !s->returns_signs));
-    swap_idle(s, all, aside);
-    store_results(s, all, kind, scale);
+    TALLY_TRY(device_state_put_back(state, s->work.spans, idle));
+    TALLY_TRY(store_results(s, all, kind, scale));
     sync_passes_note(&s->passes, SYNC_PASS);
     return TALLY_OK;
 }
 
-tally_status tally_sync_complete(tally_sync *s, double rate, const double *summary,
-                                 tally_sync_result kind, double scale)
-{
-    if (!s->inputs.values)
-        return TALLY_FAIL(OPTION,
-                          "no step is in progress: call tally_sync_summarize first");
-    const tally_status status = complete(s, rate, summary, kind, scale);
-
-    s->inputs = (sync_inputs){0};
-    return status;
-}
-
 /* The summary cannot travel with the gradients: it decides whether they are sent, and with which state. */
-tally_status tally_sync_reduce(tally_sync *s, double rate, tally_real *const *tensors,
-                               const double *weights)
+static tally_status reduce_with_feedback(tally_sync *s, double rate)
 {
     const size_t n = 1 + 2 * s->layout.count;
-    double total = 0;
-
-    if (s->in_step && !s->failure)
-        return TALLY_FAIL(OPTION, "a step is in progress: finish it first");
-    TALLY_TRY(sync_prepare_step(s));
-    if (!s->passes.count) return sync_reduce_in_place(s, rate, tensors, weights);
     const tally_aggregate_ops *rule = s->exchange.aggregator.ops;
     const bool is_robust = s->returns_signs || (rule && rule->robust);
     const double begin = tally_now(s->comm);
-    double *sums = s->summary + n;
+    double *sums = s->summary + n, total = 0;
 
-    TALLY_TRY(tally_sync_summarize(s, tensors, NULL, weights, sums));
-    TALLY_TRY(
-        sync_guard(s, tally_all_reduce(s->comm, sums, n, TALLY_FLOAT64, TALLY_ADD)));
+    TALLY_TRY(sync_summarize(s, sums));
+    TALLY_TRY(tally_all_reduce(s->comm, sums, n, TALLY_FLOAT64, TALLY_ADD));
     sync_count_exchange(s, begin);
     for (size_t i = 0; i < n; i++)
         total += sums[i];
-    return tally_sync_complete(
+    return sync_complete(
         s, rate, sums,
         isfinite(total) || is_robust ? TALLY_SYNC_MEAN : TALLY_SYNC_OVERFLOW, 1);
+}
+
+tally_status sync_reduce(tally_sync *s, double rate)
+{
+    TALLY_TRY(sync_prepare_step(s));
+    if (s->passes.count) return reduce_with_feedback(s, rate);
+    for (size_t i = 0; i < s->layout.count; i++)
+        s->summary[1 + 2 * i] = s->summary[2 + 2 * i] = weight_of(s, i);
+    return reduce_plainly(s, rate, 1);
 }
 
 void tally_sync_optimizer_step(tally_sync *s)

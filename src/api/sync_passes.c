@@ -55,28 +55,8 @@ static size_t swap(void *a, size_t bytes, unsigned char *other, size_t offset)
     return offset + bytes;
 }
 
-size_t sync_swap_span(tally_exchange *x, tally_span span, unsigned char *other)
-{
-    const size_t word = tally_divide_up(span.first, 64), end = span.first + span.count;
-    size_t bytes = 0;
-
-    for (size_t k = 0; k < x->state.count; k++) {
-        const tally_slot *slot = &x->state.slots[k];
-        tally_span part = span;
-
-        if (!strcmp(slot->name, "scale"))
-            part = (tally_span){word, tally_max(end / 64, word) - word};
-        else if (slot->extent != TALLY_EACH_WEIGHT)
-            continue;
-        if (slot->sharing == TALLY_PRIVATE &&
-            x->state.bytes[k] >= (part.first + part.count) * sizeof(tally_real))
-            bytes = swap((tally_real *)x->state.at[k] + part.first,
-                         part.count * sizeof(tally_real), other, bytes);
-    }
-    return bytes;
-}
-
-/* The same for the whole state of a pass.  Zeros are a valid one. */
+/* Swaps the whole state of a pass with `other`, unless that is NULL.  Returns its bytes.  Zeros are a
+ * valid state. */
 static size_t swap_pass(tally_state *passes, tally_exchange *x, unsigned char *other)
 {
     const tally_state own = {slots, PASS_SCHEDULE, passes->at, passes->bytes};
@@ -147,8 +127,8 @@ static size_t state_of(const schedule *c, size_t group, size_t pass, size_t stat
     return first + stride * tally_min(pass, (states - 1 - first) / stride);
 }
 
-static tally_status switch_to(tally_state *passes, tally_exchange *x, uint64_t step,
-                              size_t next)
+static tally_status switch_to(tally_state *passes, tally_exchange *x,
+                              device_state *placed, uint64_t step, size_t next)
 {
     schedule *c = passes->at[PASS_SCHEDULE];
     sync_pass *pass = passes->at[PASS_CURRENT];
@@ -156,6 +136,7 @@ static tally_status switch_to(tally_state *passes, tally_exchange *x, uint64_t s
     size_t capacity = passes->bytes[PASS_PARKED];
 
     if (next == c->current) return TALLY_OK;
+    TALLY_TRY(device_state_fetch(placed));
     const size_t needed = tally_max(capacity, tally_max(next, c->current) * bytes);
 
     TALLY_TRY(tally_array_reserve(&passes->at[PASS_PARKED], &capacity, needed, 1));
@@ -171,33 +152,38 @@ static tally_status switch_to(tally_state *passes, tally_exchange *x, uint64_t s
     return TALLY_OK;
 }
 
-tally_status sync_passes_select(tally_state *passes, tally_exchange *x, uint64_t step)
+tally_status sync_passes_select(tally_state *passes, tally_exchange *x,
+                                device_state *placed, uint64_t step)
 {
     if (!passes->count) return TALLY_OK;
     const schedule *c = passes->at[PASS_SCHEDULE];
     const size_t length = expected_length(c), states = max_states(passes, x);
 
     if (c->accumulates)
-        return switch_to(passes, x, step,
+        return switch_to(passes, x, placed, step,
                          state_of(c, c->groups - 1U, c->passes, states));
     const bool is_unexpected = c->groups == length && length < UINT8_MAX;
 
     for (size_t i = 0; is_unexpected && i < length * c->passes; i++) {
-        TALLY_TRY(
-            switch_to(passes, x, step, state_of(c, i % length, i / length, states)));
+        TALLY_TRY(switch_to(passes, x, placed, step,
+                            state_of(c, i % length, i / length, states)));
+        TALLY_TRY(device_state_fetch(placed));
         for (size_t k = 0; k < x->state.count; k++)
             if (x->state.slots[k].extent == TALLY_EACH_WEIGHT)
                 memset(x->state.at[k], 0, x->state.bytes[k]);
     }
-    return switch_to(passes, x, step, state_of(c, c->groups, 0, states));
+    return switch_to(passes, x, placed, step, state_of(c, c->groups, 0, states));
 }
 
-void sync_passes_clear(tally_state *passes, tally_exchange *x, uint64_t step)
+tally_status sync_passes_clear(tally_state *passes, tally_exchange *x,
+                               device_state *placed, uint64_t step)
 {
+    TALLY_TRY(device_state_fetch(placed));
     for (size_t k = 0; k < x->state.count; k++)
         memset(x->state.at[k], 0, x->state.bytes[k]);
     memset(passes->at[PASS_MAGNITUDES], 0, passes->bytes[PASS_MAGNITUDES]);
     ((sync_pass *)passes->at[PASS_CURRENT])->lag = step;
+    return TALLY_OK;
 }
 
 /* The passes of the first iteration share a state, but are no evidence of its usual magnitude. */

@@ -5,6 +5,8 @@
 
 #include "tally/exchange.h"
 
+#include "parallel/device/state.h"
+
 /* The running mean of a tensor's magnitude on this rank. */
 typedef struct sync_level {
     tally_real mean;
@@ -27,11 +29,14 @@ enum { PASS_CURRENT, PASS_MAGNITUDES, PASS_SCHEDULE, PASS_PARKED };
 tally_status sync_passes_open(tally_state *passes, const tally_exchange *x,
                               size_t parked);
 
-/* Gives x the state of the pass that comes next.  step: the finished steps of the synchronizer. */
-tally_status sync_passes_select(tally_state *passes, tally_exchange *x, uint64_t step);
+/* Gives x the state of the pass that comes next, and fetches `placed` if that changes it.
+ * step: the finished steps of the synchronizer. */
+tally_status sync_passes_select(tally_state *passes, tally_exchange *x,
+                                device_state *placed, uint64_t step);
 
 /* Zeroes the state of that pass, except for its levels. */
-void sync_passes_clear(tally_state *passes, tally_exchange *x, uint64_t step);
+tally_status sync_passes_clear(tally_state *passes, tally_exchange *x,
+                               device_state *placed, uint64_t step);
 
 typedef enum sync_event {
     SYNC_ACCUMULATION, /* the next pass adds to the last result */
@@ -43,8 +48,5 @@ typedef enum sync_event {
 } sync_event;
 
 void sync_passes_note(tally_state *passes, sync_event event);
-
-/* Swaps the private state of a span with `other`, unless that is NULL.  Returns its bytes. */
-size_t sync_swap_span(tally_exchange *x, tally_span span, unsigned char *other);
 
 #endif

@@ -17,8 +17,7 @@ enum { PIPELINE = 1 }; /* buckets that stay in progress while the next is prepar
 
 typedef struct reduction {
     const tally_layout *layout;
-    tally_real *const *tensors;
-    const double *weights;
+    const sync_input *inputs;
     tally_real *vector, *buffer; /* the exchange's input; a workspace of that length */
     bool in_place;               /* the exchange sums a bucket wherever it is */
 } reduction;
@@ -35,11 +34,11 @@ static piece first_piece(const reduction *r, size_t first, size_t end)
     size_t t = (size_t)(tally_layout_tensor(r->layout, first) - r->layout->tensors);
     tally_span tensor = r->layout->tensors[t].span;
     size_t left = tensor.first + tensor.count - first;
+    tally_real *values = r->inputs[t].values;
 
     return (piece){.count = tally_min(left, end - first),
-                   .values =
-                       r->tensors[t] ? r->tensors[t] + (first - tensor.first) : NULL,
-                   .weight = (tally_real)r->weights[t]};
+                   .values = values ? values + (first - tensor.first) : NULL,
+                   .weight = (tally_real)r->inputs[t].weight};
 }
 
 /* to may be p.values.  A weight of 0 gives zeros even of values that are not finite. */
@@ -103,12 +102,20 @@ static tally_status reduce_buckets(tally_sync *s, reduction *r)
     return gradient_sync_finish(&s->gradient, consume, r);
 }
 
-tally_status sync_reduce_in_place(tally_sync *s, double rate,
-                                  tally_real *const *tensors, const double *weights)
+bool sync_can_reduce_in_place(const tally_sync *s)
 {
-    reduction r = {&s->layout, tensors, weights, .buffer = s->gradient.buffer};
+    if (!device_is_host(s->device) || s->on_device.method->has_kernels) return false;
+    for (const sync_input *in = s->inputs; in < s->inputs + s->layout.count; in++)
+        if (in->values && (in->earlier || in->type != DEVICE_REAL)) return false;
+    return true;
+}
+
+tally_status sync_reduce_in_place(tally_sync *s, double rate)
+{
+    reduction r = {&s->layout, s->inputs};
 
     TALLY_TRY(tally_sync_begin(s, rate, &r.vector));
+    r.buffer = s->gradient.buffer;
     r.in_place = r.vector == r.buffer &&
                  tally_provides(&s->exchange.ops->about, NULL, "in_place_reduction");
     s->gradient.produce = produce;
@@ -116,6 +123,6 @@ tally_status sync_reduce_in_place(tally_sync *s, double rate,
     tally_status status = reduce_buckets(s, &r);
     s->gradient.produce = NULL;
     s->gradient.context = NULL;
-    TALLY_TRY(sync_guard(s, status));
+    TALLY_TRY(status);
     return sync_end_step(s, s->began);
 }

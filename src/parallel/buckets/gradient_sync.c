@@ -25,7 +25,8 @@ tally_status gradient_sync_begin(gradient_sync *s, uint64_t round, double rate,
 {
     tally_exchange *x = s->exchange;
 
-    if (s->had_no_rate && rate > 0) convert_residuals(&x->state, (tally_real)rate);
+    if (gradient_sync_converts_state(s, rate))
+        convert_residuals(&x->state, (tally_real)rate);
     s->had_no_rate = !(rate > 0);
     x->rate = rate;
     TALLY_TRY(comm_timer_enter(s->timer, COMM_MEET));
@@ -38,22 +39,29 @@ tally_status gradient_sync_begin(gradient_sync *s, uint64_t round, double rate,
     return TALLY_OK;
 }
 
-static tally_status start_bucket(gradient_sync *s, size_t k)
+static tally_status start_bucket(gradient_sync *s, size_t k,
+                                 gradient_sync_producer *produce, void *context)
 {
     tally_exchange *x = s->exchange;
     tally_view v = {0};
 
-    if (!s->produce) return x->ops->start(x, k, s->round, (tally_view){.values = s->g});
+    if (!produce) return x->ops->start(x, k, s->round, (tally_view){.values = s->g});
     if (x->ops->offer) x->ops->offer(x, k, &v);
-    TALLY_TRY(s->produce(s->context, x->plan[k], &v));
+    TALLY_TRY(produce(context, x->plan[k], &v));
     return x->ops->start(x, k, s->round, v);
 }
 
 tally_status gradient_sync_ready(gradient_sync *s, size_t first)
 {
+    return gradient_sync_ready_from(s, first, s->produce, s->context);
+}
+
+tally_status gradient_sync_ready_from(gradient_sync *s, size_t first,
+                                      gradient_sync_producer *produce, void *context)
+{
     TALLY_TRY(comm_timer_enter(s->timer, COMM_SEND));
     while (s->unsent > 0 && s->exchange->plan[s->unsent - 1].first >= first)
-        TALLY_TRY(start_bucket(s, --s->unsent));
+        TALLY_TRY(start_bucket(s, --s->unsent, produce, context));
     comm_timer_leave(s->timer, "gradient");
     return TALLY_OK;
 }

@@ -43,8 +43,18 @@ typedef struct gradient_sync {
 tally_status gradient_sync_begin(gradient_sync *s, uint64_t round, double rate,
                                  tally_real **g);
 
+/* Whether begin with that rate changes the exchange's state. */
+static inline bool gradient_sync_converts_state(const gradient_sync *s, double rate)
+{
+    return s->had_no_rate && rate > 0;
+}
+
 /* Starts every bucket that begins at index `first` or behind it.  Local: never waits. */
 tally_status gradient_sync_ready(gradient_sync *s, size_t first);
+
+/* The same with another producer than s->produce. */
+tally_status gradient_sync_ready_from(gradient_sync *s, size_t first,
+                                      gradient_sync_producer *produce, void *context);
 
 /* Waits for the oldest started buckets, until at most `pending` are in progress, and passes
  * their results to `consume`.  Collective. */

@@ -155,7 +155,7 @@ static tally_status start(tally_exchange *x, size_t k, uint64_t step, tally_view
     const bool may_be_restored = !p->v || step != p->step + 1;
 
     p->step = step;
-    p->rate = x->rate > 0 && o->memory != GRADIENT ? x->rate : 1;
+    p->rate = gather_rate(x);
     p->up_codec = step < g->warmup ? &o->plain : &o->codec;
     p->back_codec = step < g->warmup ? &o->plain : &o->back;
     p->v = v.values + p->s.first;

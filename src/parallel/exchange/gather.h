@@ -91,6 +91,13 @@ static inline int gather_choose_memory(const gather *g, tally_codec *codec)
     return codec->biased || rounds_to_nearest ? ERROR : NONE;
 }
 
+/* The unit of the residuals in this step. */
+static inline double gather_rate(const tally_exchange *x)
+{
+    return x->rate > 0 && ((const gather_state *)x->inner)->memory != GRADIENT ? x->rate
+                                                                               : 1;
+}
+
 enum { REPLY_SPEC_MAX = 128 };
 
 /* gather_reply.c: the compressor of the replies for these messages, in `text` or constant. */
@@ -116,6 +123,8 @@ tally_status gather_start_host_result(gather_bucket *p);
 
 /* ---- gather_coding.c; all are local, except for an aggregate's partial sums ---- */
 
+/* Whether the aggregate is the built-in mean of the single ranks. */
+bool gather_takes_plain_mean(const tally_exchange *x);
 size_t gather_block_size(const tally_exchange *x);
 /* Encodes p->v, and sets p->at, p->bytes and p->most for each rank. */
 tally_status gather_write_messages(gather_bucket *p);

@@ -49,14 +49,19 @@ static tally_status lost(const gather_bucket *p, const char *does)
 
 /* ---- blocks ---- */
 
+bool gather_takes_plain_mean(const tally_exchange *x)
+{
+    const tally_aggregate *a = &x->aggregator;
+
+    return a->bucket <= 1 && tally_provides(&a->ops->about, NULL, "plain_mean") &&
+           tally_family_has_built_in(&tally_aggregate_family, a->ops->about.name);
+}
+
 size_t gather_block_size(const tally_exchange *x)
 {
     const gather_state *o = x->inner;
-    const tally_aggregate *a = &x->aggregator;
 
-    if (a->bucket > 1 || !tally_provides(&a->ops->about, NULL, "plain_mean") ||
-        !tally_family_has_built_in(&tally_aggregate_family, a->ops->about.name))
-        return 0;
+    if (!gather_takes_plain_mean(x)) return 0;
     for (size_t size = MIN_BLOCK; size <= MAX_BLOCK; size *= 2)
         if (tally_codec_is_separable(&o->codec, size) &&
             tally_codec_is_separable(&o->back, size))

@@ -1,0 +1,157 @@
+/* device_exchange.c — a step of an exchange on a program's tensors: what all methods share. */
+
+#include "parallel/device/device_exchange.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* The first that suits an exchange is taken, and the last suits all. */
+static const device_method *const methods[] = {
+    &device_method_vote, &device_method_scaled_signs, &device_method_staged};
+
+/* The values whose messages are made together.  The host makes few, so that the first ones travel while
+ * it makes the next.  A GPU makes them faster than any link sends them, but each batch costs a wait. */
+static size_t batch_values(const device_exchange *e)
+{
+    return device_is_host(e->device) ? 1 << 16 : 1 << 26;
+}
+
+static const tally_layout *layout_of(const device_exchange *e)
+{
+    return e->gradient->exchange->layout;
+}
+
+tally_status device_exchange_open(device_exchange *e, gradient_sync *gradient,
+                                  device *d)
+{
+    const device_method *const *method = methods;
+
+    while (!(*method)->suits(gradient->exchange))
+        method++;
+    *e = (device_exchange){gradient, d, *method, .arena = {d}};
+    e->inner = tally_allocate(1, e->method->inner_bytes);
+    if (!e->inner) return TALLY_FAIL(MEMORY, "no memory for an exchange");
+    TALLY_TRY(device_mirror_open(&e->tensors, &e->arena,
+                                 layout_of(e)->count * sizeof(device_tensor)));
+    TALLY_TRY(device_state_open(&e->state, &gradient->exchange->state,
+                                e->method->has_kernels ? d : &device_host));
+    return e->method->open(e);
+}
+
+void device_exchange_close(device_exchange *e)
+{
+    device_state_close(&e->state);
+    device_arena_free(&e->arena);
+    free(e->inner);
+    *e = (device_exchange){0};
+}
+
+tally_status device_exchange_begin(device_exchange *e, uint64_t round, double rate)
+{
+    tally_real *vector;
+
+    if (gradient_sync_converts_state(e->gradient, rate))
+        TALLY_TRY(device_state_fetch(&e->state));
+    TALLY_TRY(gradient_sync_begin(e->gradient, round, rate, &vector));
+    e->first_added = e->end_added = 0;
+    return device_state_place(&e->state);
+}
+
+/* ---- sending ---- */
+
+static device_tensors table_of(const device_exchange *e, size_t first, size_t end)
+{
+    return (device_tensors){(const device_tensor *)e->tensors.there + first,
+                            end - first};
+}
+
+static tally_span added_span(const device_exchange *e)
+{
+    if (e->first_added == e->end_added) return (tally_span){0};
+    const tally_span first = layout_of(e)->tensors[e->first_added].span,
+                     last = layout_of(e)->tensors[e->end_added - 1].span;
+
+    return (tally_span){first.first, last.first + last.count - first.first};
+}
+
+static tally_status take_added(device_exchange *e)
+{
+    const device_tensors run = table_of(e, e->first_added, e->end_added);
+    const tally_span span = added_span(e);
+
+    TALLY_TRY(device_mirror_upload(&e->tensors, e->first_added * sizeof *run.at,
+                                   run.count * sizeof *run.at));
+    e->first_added = e->end_added = 0;
+    return e->method->take && span.count ? e->method->take(e, run, span) : TALLY_OK;
+}
+
+tally_status device_exchange_add(device_exchange *e, size_t i, device_tensor tensor)
+{
+    ((device_tensor *)e->tensors.here)[i] = tensor;
+    if (i + 1 == e->first_added) {
+        e->first_added--;
+        return TALLY_OK;
+    }
+    if (i != e->end_added) {
+        TALLY_TRY(take_added(e));
+        e->first_added = i;
+    }
+    e->end_added = i + 1;
+    return TALLY_OK;
+}
+
+bool device_exchange_has_batch(const device_exchange *e)
+{
+    return added_span(e).count >= batch_values(e);
+}
+
+tally_span device_exchange_unsent(const device_exchange *e, size_t first)
+{
+    const tally_span *plan = e->gradient->exchange->plan,
+                     last = plan[e->gradient->unsent - 1];
+
+    return (tally_span){plan[first].first, last.first + last.count - plan[first].first};
+}
+
+tally_status device_exchange_send(device_exchange *e, size_t first_tensor)
+{
+    const tally_layout *layout = layout_of(e);
+    const tally_span *plan = e->gradient->exchange->plan;
+
+    TALLY_TRY(take_added(e));
+    if (first_tensor == layout->count) return TALLY_OK;
+    const device_tensors tensors = table_of(e, first_tensor, layout->count);
+    const size_t ready = layout->tensors[first_tensor].span.first;
+
+    for (size_t k = e->gradient->unsent; k-- > 0 && plan[k].first >= ready;) {
+        const bool is_last = k == 0 || plan[k - 1].first < ready;
+
+        if (is_last || device_exchange_unsent(e, k).count >= batch_values(e))
+            TALLY_TRY(e->method->start(e, tensors, k));
+    }
+    return TALLY_OK;
+}
+
+/* ---- the result ---- */
+
+tally_status device_exchange_finish(device_exchange *e)
+{
+    TALLY_TRY(device_exchange_send(e, 0));
+    return e->method->finish(e);
+}
+
+tally_status device_exchange_store(device_exchange *e, const device_tensor *tensors,
+                                   bool has_result)
+{
+    const tally_layout *layout = layout_of(e);
+    const device_result r = has_result ? e->result : (device_result){e->device};
+    const store_arguments a = {
+        table_of(e, 0, layout->count), {0, layout->length},
+           r.values, r.bits, r.mask
+    };
+
+    memcpy(e->tensors.here, tensors, layout->count * sizeof *tensors);
+    TALLY_TRY(device_mirror_upload(&e->tensors, 0, layout->count * sizeof *tensors));
+    if (r.device != e->device) return staged_store(e, a.tensors);
+    return device_run(e->device, KERNEL_store, &a, device_items(a.span));
+}

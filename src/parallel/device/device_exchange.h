@@ -1,0 +1,95 @@
+/* device_exchange.h — a step of an exchange on a program's tensors, in the memory of any device.
+ *
+ *     device_exchange_begin(&e, round, rate);
+ *     device_exchange_add(&e, i, tensor);         for each tensor, in any order
+ *     device_exchange_send(&e, first);            any number of times
+ *     device_exchange_finish(&e);
+ *     device_exchange_store(&e, tensors);
+ *
+ * Messages, routes and counting are the exchange's, and stay on the host.  Only the passes over the
+ * gradient run on the device.  After a failure, wait for the device and close. */
+
+#ifndef TALLY_PARALLEL_DEVICE_DEVICE_EXCHANGE_H
+#define TALLY_PARALLEL_DEVICE_DEVICE_EXCHANGE_H
+
+#include "kernels/device/memory.h"
+#include "parallel/buckets/gradient_sync.h"
+#include "parallel/device/state.h"
+
+/* A whole vector, as the kernel `store` reads it. */
+typedef struct device_result {
+    device *device; /* that has it: the exchange's, or the host */
+    tally_real *values;
+    const uint64_t *bits, *mask;
+} device_result;
+
+typedef struct device_exchange device_exchange;
+
+/* How a kind of exchange gets from tensors to messages, and back. */
+typedef struct device_method {
+    bool (*suits)(const tally_exchange *x);
+    bool
+        has_kernels; /* its private state is on the device, and it needs no vector on the host */
+    size_t inner_bytes;
+    tally_status (*open)(device_exchange *e);
+    /* Optional: reads the tensors of a span that were added. */
+    tally_status (*take)(device_exchange *e, device_tensors tensors, tally_span span);
+    /* Starts the buckets [first, e->gradient->unsent), last first. */
+    tally_status (*start)(device_exchange *e, device_tensors tensors, size_t first);
+    /* Waits for all buckets, and sets e->result. */
+    tally_status (*finish)(device_exchange *e);
+} device_method;
+
+extern const device_method device_method_vote, device_method_scaled_signs,
+    device_method_staged;
+
+/* Starts as {0}. */
+struct device_exchange {
+    gradient_sync *gradient; /* borrowed */
+    device *device;          /* borrowed; NULL: it is closed */
+    const device_method *method;
+    void *inner;
+    device_arena arena;
+    device_state state;
+    device_mirror tensors;         /* one device_tensor for each of the layout */
+    size_t first_added, end_added; /* a run of tensors that the device has not seen */
+    tally_real *staging;  /* a part of a vector on its way to or from the host */
+    device_result result; /* valid from finish to the next begin */
+};
+
+/* The exchange of `gradient` is open.  Local. */
+tally_status device_exchange_open(device_exchange *e, gradient_sync *gradient,
+                                  device *d);
+
+/* State that was not fetched is lost.  After a failure, close the exchange first: its messages may be in
+ * e's memory. */
+void device_exchange_close(device_exchange *e);
+
+/* As gradient_sync_begin.  Without e->method->has_kernels, gradient->buffer must exist. */
+tally_status device_exchange_begin(device_exchange *e, uint64_t round, double rate);
+
+/* The tensor's memory is read at the latest when its last bucket starts. */
+tally_status device_exchange_add(device_exchange *e, size_t i, device_tensor tensor);
+
+/* Whether so much was added that it should be sent before more is. */
+bool device_exchange_has_batch(const device_exchange *e);
+
+/* Starts the buckets that begin at or after a tensor, from which on all were added.  Local. */
+tally_status device_exchange_send(device_exchange *e, size_t first_tensor);
+
+/* All tensors were added.  Collective. */
+tally_status device_exchange_finish(device_exchange *e);
+
+/* Writes e->result, or with `has_result` false the value 1, to one tensor for each of the layout. */
+tally_status device_exchange_store(device_exchange *e, const device_tensor *tensors,
+                                   bool has_result);
+
+/* ---- for the methods ---- */
+
+/* The coordinates of the buckets [first, e->gradient->unsent). */
+tally_span device_exchange_unsent(const device_exchange *e, size_t first);
+
+/* staged.c: a result in host memory, for tensors on another device. */
+tally_status staged_store(device_exchange *e, device_tensors tensors);
+
+#endif
