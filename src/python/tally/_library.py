@@ -80,6 +80,7 @@ LIBRARY = _load()
 _POINTER, _SIZE, _TEXT, _INT = ctypes.c_void_p, ctypes.c_size_t, ctypes.c_char_p, ctypes.c_int
 _OUT = ctypes.POINTER(ctypes.c_void_p)
 STALLED = ctypes.CFUNCTYPE(None, _POINTER, _TEXT)
+ALLOCATE, RELEASE = ctypes.CFUNCTYPE(_POINTER, _POINTER, _SIZE), ctypes.CFUNCTYPE(None, _POINTER, _POINTER)
 TOKEN_CALLBACK = ctypes.CFUNCTYPE(ctypes.c_bool, _POINTER, _POINTER, _SIZE)
 
 # Those that return a tally_status, and what they take.
@@ -113,7 +114,10 @@ _FALLIBLE: dict[str, tuple[type, ...]] = {
     "tally_sync_finish": (_POINTER, _OUT),
     "tally_sync_reduce": (_POINTER, ctypes.c_double, _POINTER, _POINTER),
     "tally_sync_send": (_POINTER, ctypes.c_double, _SIZE, _POINTER, _POINTER, _POINTER, _POINTER),
+    "tally_sync_send_cuda": (_POINTER, ctypes.c_double, _SIZE, _POINTER, _POINTER, _POINTER, _POINTER, _POINTER),
     "tally_sync_summarize": (_POINTER,) * 5,
+    "tally_sync_summarize_cuda": (_POINTER,) * 6,
+    "tally_sync_set_type": (_POINTER, _SIZE, _INT),
     "tally_sync_complete": (_POINTER, ctypes.c_double, _POINTER, _INT, ctypes.c_double),
     "tally_sync_metric": (_POINTER, _TEXT, ctypes.c_double),
     "tally_sync_save": (_POINTER, _OUT, ctypes.POINTER(_SIZE)),
@@ -155,6 +159,7 @@ _PLAIN: dict[str, tuple[type | None, tuple[type, ...]]] = {
     "tally_inference_warning": (_TEXT, (_POINTER,)),
     "tally_inference_close": (None, (_POINTER,)),
     "tally_sync_watch": (None, (_POINTER, STALLED, _POINTER)),
+    "tally_sync_allocator": (None, (_POINTER, ALLOCATE, RELEASE, _POINTER)),
     "tally_stall_status": (_INT, ()),
     "tally_sync_is_table": (_INT, (_POINTER, _SIZE)),
     "tally_sync_optimizer_step": (None, (_POINTER,)),

@@ -169,7 +169,7 @@ def test_gradients_of_the_device_are_staged() -> None:
     exchange, replica = PeerExchange(groups, Strategy({"codec": "bf16"}), {}), _replicas.add(mine(), "weight", groups)
     for _ in range(2):  # the first step opens the exchange
         gradient = mine()
-        exchange.start({(replica,): gradient}, lambda: None)
+        exchange.start((replica,), gradient, lambda: None)
         exchange.finish([replica])
         assert gradient.cpu().tolist() == [1.5] * 3
     exchange.close()

@@ -459,7 +459,7 @@ def test_a_stored_table_keeps_its_blocks():
     """Release 1.1 had blocks of 64 whatever the width, and did not store that."""
     net, optimizer = optimizer_wrapper(model := classifier(), METHODS["vote"])
     optimizer._reducer.segments[0]._open([0], 64)
-    optimizer._reducer.segments[0]._used[:] = True
+    optimizer._reducer.segments[0]._is_classified[:] = True
     train(net, optimizer, range(3))
     saved = copy.deepcopy((model.state_dict(), optimizer.state_dict()))
     next(part for part in saved[1].values() if isinstance(part, dict) and "block" in part).pop("block")

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import warnings
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any
 
 import torch
@@ -11,8 +11,9 @@ import torch.distributed as dist
 
 from tally._comm import Comm, default
 from tally.torch import _loss_scale, _staging
+from tally.torch._earlier import Earlier
 from tally.torch._method import Method, unrecorded
-from tally.torch._segment import HostVector, Segment, real_shape
+from tally.torch._segment import Segment
 
 
 class Hook:
@@ -48,7 +49,8 @@ class Hook:
         self._segment: Segment | None = None
         self._saved: Mapping[str, Any] = {}  # a loaded state, until the exchange is open
         self._known: set[torch.Tensor] = set()  # the parameters of its model
-        self._buckets: list[tuple[list[torch.Tensor], HostVector, torch.Tensor, Any]] = []  # of this step
+        self._buckets: list[tuple[list[torch.Tensor], torch.Tensor, Any]] = []  # of this step
+        self._waits: list[Callable[[], Any]] = []  # for the buckets that precede the segment
         self._shares_memory = self._has_bypassed = False
         if not self._method.exact:
             _loss_scale.watch()
@@ -76,26 +78,27 @@ class Hook:
             future.set_result(self._average_in_group(buffer))
         else:
             _staging.check_dense(buffer, "a gradient")
-            self._buckets.append((parameters, vector := HostVector(buffer, buffer), buffer, future))
+            self._buckets.append((parameters, buffer, future))
             if self._segment is not None:
-                self._add(self._segment, parameters, vector)
+                self._add(self._segment, parameters, buffer)
+            else:
+                self._waits.append(_staging.mark_written(buffer))
         if bucket.is_last():
             self._segment = self._segment or self._open()
             self._segment.complete(self._sum)
             for exchange in self._segment.exchanges:
                 exchange.is_checked_by_world = self._uses_backend() and self.comm is default()
-            for _, vector, gradients, waiting in self._buckets:
-                vector.store()
+            for _, gradients, waiting in self._buckets:
                 waiting.set_result(gradients)
             self._buckets = []
         return future
 
-    def _add(self, segment: Segment, parameters: list[torch.Tensor], vector: HostVector) -> None:
+    def _add(self, segment: Segment, parameters: list[torch.Tensor], gradients: torch.Tensor) -> None:
         if segment.earlier and self._method.keeps_signs and not self.scale_signs:  # their sum would multiply the learning rate
             warnings.warn("the gradients hold the signs of an earlier backward pass, which outweigh values below 1: "
                           "accumulate under no_sync(), or pass scale_signs=True", stacklevel=2)
-            segment.earlier = {}
-        segment.add(parameters, vector.values, not (segment.spreads_overflow and _loss_scale.is_active()))
+            segment.earlier = Earlier()
+        segment.add_bucket(parameters, gradients, not (segment.spreads_overflow and _loss_scale.is_active()))
 
     def _average_in_group(self, buffer: torch.Tensor) -> torch.Tensor:
         if not self._has_bypassed and not self._method.exact:
@@ -127,14 +130,16 @@ class Hook:
             local_size = torch.tensor(self.comm.local_size)
             dist.all_reduce(local_size, dist.ReduceOp.MAX)
             self._shares_memory = bool(local_size > 1)
-        shapes = {f"{i}.{self._names.get(parameter, 'parameter')}": real_shape(parameter)
+        shapes = {f"{i}.{self._names.get(parameter, 'parameter')}": _staging.real_shape(parameter)
                   for i, parameter in enumerate(parameters)}
         segment = Segment(shapes, parameters, self.comm, self.options, self.scale_signs)
         if self._saved:
             segment.load_state_dict(self._saved)
             self._saved = {}
-        for in_bucket, vector, *_ in self._buckets:
-            self._add(segment, in_bucket, vector)
+        while self._waits:
+            self._waits.pop()()
+        for in_bucket, gradients, _ in self._buckets:
+            self._add(segment, in_bucket, gradients)
         return segment
 
     def forget_parameters(self) -> None:
@@ -144,7 +149,7 @@ class Hook:
         """
         self._names, self._known, self._buckets = {}, set(), []
         if self._segment is not None:
-            self._segment.parameters = {}
+            self._segment.parameters.clear()
 
     def close(self) -> None:
         """Completes the run folder and frees the exchange, as the program's end does.  Collective."""

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import functools
 import inspect
+import threading
 import weakref
 from collections.abc import Callable, Collection
-from typing import Any
+from typing import Any, NamedTuple
 
 import torch
 import torch.distributed as dist
@@ -16,7 +17,6 @@ from tally._comm import default
 from tally._library import TallyError
 from tally.torch import _staging
 from tally.torch._flat import find_different
-from tally.torch._method import REAL_DTYPE
 from tally.torch._renormalized import find_renormalized
 from tally.torch._runner import _invariants, _replicas
 from tally.torch._runner._grouped_models import GroupedModels
@@ -33,12 +33,21 @@ def _buffers(module: Callable[[], Any], ignored: Collection[str]) -> list[torch.
     return [] if (alive := module()) is None else [buffer.data for name, buffer in alive.named_buffers() if name not in ignored]
 
 
+class _Bucket(NamedTuple):
+    """A bucket of DDP whose future is not complete."""
+
+    buffer: torch.Tensor
+    replicas: list[_replicas.Replica]
+    wait: Callable[[], Any]  # makes the mean of the group ready for the current stream
+    future: Any
+
+
 class GroupedDDP:
     """Takes over every DDP model that is created from now on."""
 
     def __init__(self, models: GroupedModels) -> None:
         self._models, self._groups = models, models.groups
-        self._buckets: dict[PlainReduction, list[tuple[torch.Tensor, list[_replicas.Replica], Any, Any, Any]]] = {}
+        self._buckets: dict[PlainReduction, list[_Bucket]] = {}
         self._plain: weakref.WeakKeyDictionary[Any, PlainReduction] = weakref.WeakKeyDictionary()  # of those with our hook
         self._optional: weakref.WeakKeyDictionary[Any, list[_replicas.Replica]] = weakref.WeakKeyDictionary()  # may be unused
         patch(DistributedDataParallel, "__init__", self._create)
@@ -160,22 +169,33 @@ class GroupedDDP:
             dist.all_reduce(buffer.div_(dist.get_world_size()))
             future.set_result(buffer)
         else:
-            work: Any = dist.all_reduce(buffer.div_(self._groups.size), group=self._groups.inside, async_op=True)
-            values = _replicas.local_values(buffer).view(-1)
-            parts = values.split([replica.values.numel() for replica in replicas]) if self._groups.size > 1 else ()
-            gradients: dict[Any, torch.Tensor] = {tuple(replicas): values}
-            if parts and not (values.is_cpu and values.dtype == REAL_DTYPE):  # a rank copies only those that it exchanges
-                gradients = {(r,): part for r, part in zip(replicas, parts) if r.owner == self._groups.position}
-            if gradients and self._models.exchange is not None:
-                self._models.exchange.start(gradients, work.wait)
-            self._buckets.setdefault(plain, []).append((buffer, replicas, parts, work, future))
+            wait = self._start_group_mean(buffer)
+            if self._models.exchange is not None:
+                self._models.exchange.start(tuple(replicas), _replicas.local_values(buffer).view(-1), wait)
+            self._buckets.setdefault(plain, []).append(_Bucket(buffer, replicas, wait, future))
         if bucket.is_last():
-            buckets = self._buckets.pop(plain, [])
-            for *_, work, _ in buckets:
-                work.wait()
-            self._models.finish_exchange([replica for _, replicas, *_ in buckets for replica in replicas])
-            for buffer, replicas, parts, _, waiting in buckets:
-                if self._models.exchange is not None:
-                    self._groups.share(parts, [replica.owner for replica in replicas])
-                waiting.set_result(buffer)
+            self._finish(self._buckets.pop(plain, []))
         return future
+
+    def _start_group_mean(self, buffer: torch.Tensor) -> Callable[[], Any]:
+        """Returns a function that makes the mean ready for the current stream.  The exchange's thread calls it too."""
+        if self._groups.size == 1:
+            return _staging.mark_written(buffer)
+        work: Any = dist.all_reduce(buffer.div_(self._groups.size), group=self._groups.inside, async_op=True)
+        lock = threading.Lock()  # a backend may copy the result in the first wait, which a second must not overtake
+
+        def wait() -> None:
+            with lock:
+                work.wait()
+
+        return wait
+
+    def _finish(self, buckets: list[_Bucket]) -> None:
+        for bucket in buckets:
+            bucket.wait()
+        self._models.finish_exchange([replica for bucket in buckets for replica in bucket.replicas])
+        for buffer, replicas, _, future in buckets:
+            if self._models.exchange is not None and self._groups.size > 1:
+                parts = _replicas.local_values(buffer).view(-1).split([replica.values.numel() for replica in replicas])
+                self._groups.share(parts, [replica.owner for replica in replicas])
+            future.set_result(buffer)

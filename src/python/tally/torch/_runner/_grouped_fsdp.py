@@ -14,7 +14,7 @@ from tally.torch import _staging, _torch_internals
 from tally.torch._backend._work import is_in_backward
 from tally.torch._runner import _cuda_fallback, _invariants, _replicas
 from tally.torch._runner._grouped_models import GroupedModels
-from tally.torch._torch_internals import local_tensor, patch, patch_private
+from tally.torch._torch_internals import attribute, local_tensor, patch, patch_private
 
 
 class GroupedFSDP:
@@ -24,15 +24,12 @@ class GroupedFSDP:
         self._models, self._groups = models, models.groups
         self._meshes: dict[tuple[Any, str], DeviceMesh] = {}
         self._added: list[_replicas.Replica] = []  # in this backward pass
-        if hasattr(torch.distributed.fsdp, "fully_shard"):
-            _torch_internals.patch_fully_shard(self._shard)
-            patch_private("fsdp_unshard", torch.compiler.disable(self._unshard))
-            patch_private("fsdp_local_gradient", lambda original, *args: local_tensor(original(*args)))
-            for key in "fsdp_after_backward", "fsdp_finalize_backward":
-                patch_private(key, self._finish)
-            module = torch.distributed.fsdp.FSDPModule
-            patch(module, "set_gradient_divide_factor" if hasattr(module, "set_gradient_divide_factor")
-                  else "set_reduce_scatter_divide_factor", self._set_divide_factor)
+        _torch_internals.patch_fully_shard(self._shard)
+        patch_private("fsdp_unshard", torch.compiler.disable(self._unshard))
+        patch_private("fsdp_local_gradient", lambda original, *args: local_tensor(original(*args)))
+        for key in "fsdp_after_backward", "fsdp_finalize_backward":
+            patch_private(key, self._finish)
+        patch(torch.distributed.fsdp.FSDPModule, "set_gradient_divide_factor", self._set_divide_factor)
 
     def _is_sharded(self, parameter: torch.Tensor) -> bool:
         return getattr(parameter, "device_mesh", None) in self._meshes.values()
@@ -96,8 +93,9 @@ class GroupedFSDP:
         replica.is_exchanged = True
         self._added.append(replica)
         if gradient.numel():
-            stream = _staging.current_stream(gradient.device)
-            self._models.exchange.start({(replica,): gradient}, (lambda: None) if stream is None else stream.record_event().wait)
+            # With CPUOffloadPolicy, the copy from the mesh's device may still be under way.
+            writer = torch.device(attribute(parameter, "device_mesh").device_type) if gradient.is_cpu else None
+            self._models.exchange.start((replica,), gradient, _staging.mark_written(gradient, writer))
 
     def _finish(self, original: Any, *args: Any) -> None:
         original(*args)

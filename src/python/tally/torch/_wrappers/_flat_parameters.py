@@ -15,7 +15,7 @@ from tally._library import LIBRARY, TallyError
 from tally.torch._consensus import compare
 from tally.torch._flat import FlatWeights, check_precision
 from tally.torch._method import REAL_DTYPE, Method, unrecorded
-from tally.torch._segment import HostVector, gradient_of, real_shape
+from tally.torch._staging import HostVector, gradient_of, real_shape
 from tally.torch._wrappers._server_optimizer import LibraryOptimizer
 from tally.torch._wrappers._tracker import Tracker
 from tally.torch._wrappers._wrapping import merge_options

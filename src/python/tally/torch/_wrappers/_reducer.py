@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import weakref
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from typing import Any
 
 import numpy as np
@@ -17,9 +17,9 @@ import torch
 from tally._comm import Comm, default, is_open
 from tally._library import TallyError
 from tally.torch._consensus import compare
-from tally.torch._method import REAL_DTYPE, Method, unrecorded
-from tally.torch._segment import Segment, gradient_of, memory_order, real_shape
-from tally.torch._staging import is_host_memory
+from tally.torch._method import Method, unrecorded
+from tally.torch._segment import Segment
+from tally.torch._staging import bits_of, gradient_of, in_memory_order, memory_order, read_scalars, real_shape
 from tally.torch._wrappers._tracker import Listener, Tracker
 
 Named = Iterable[tuple[str, torch.Tensor]]
@@ -69,7 +69,7 @@ class Reducer:
         self.names: dict[Tracker, str] = {}
         self.segments: list[Segment] = []
         self.overlap = self._verifies = False
-        self.sent: dict[Tracker, tuple[int, torch.Tensor | None]] = {}  # early: after so many passes, with these values
+        self.sent: dict[Tracker, tuple[int, torch.Tensor | None]] = {}  # early: after so many passes, with these bits
         self._members: list[dict[Tracker, int]] = []  # of each segment
         self._structure = b""
         self._pending_state: dict[str, Any] | None = None
@@ -177,25 +177,39 @@ class Reducer:
     # ---- sending during the backward pass ----
 
     @staticmethod
-    def _values(tracker: Tracker) -> torch.Tensor | None:
+    def _dense_gradient(tracker: Tracker) -> torch.Tensor | None:
         grad = tracker.parameter.grad
-        return None if grad is None or grad.layout != torch.strided else gradient_of(tracker.parameter).values
+        return grad if grad is not None and grad.layout == torch.strided else None
+
+    def _bits(self, tracker: Tracker) -> torch.Tensor | None:
+        """Bits are compared, because NaN is not equal to itself.  They stay on the gradient's device."""
+        grad = self._dense_gradient(tracker)
+        return None if grad is None else bits_of(in_memory_order(grad, tracker.parameter))
 
     def send(self, tracker: Tracker) -> None:
-        """May start to send a copy of a gradient of the first segment.  The result is discarded if the gradient changes."""
-        if self.overlap and tracker in self._members[0] and tracker not in self.sent and (values := self._values(tracker)) is not None:
-            self.sent[tracker] = tracker.passes, values.clone() if self._verifies else None
-            segment, i = self.segments[0], self._members[0][tracker]
-            segment.addresses[i], segment.weights = segment.address(i, values), np.broadcast_to(self._weight(tracker), len(segment.addresses))
-            segment.send(np.array([i]))
-            segment.addresses[i] = 0
+        """May start to send a gradient of the first segment.  The result is discarded if the gradient changes."""
+        if not self.overlap or tracker not in self._members[0] or tracker in self.sent:
+            return
+        if (grad := self._dense_gradient(tracker)) is not None:
+            bits = self._bits(tracker) if self._verifies else None
+            self.sent[tracker] = tracker.passes, None if bits is None else bits.clone()
+            self.segments[0].send_early(self._members[0][tracker], grad, self._weight(tracker))
 
-    def _has_changed(self, tracker: Tracker) -> bool:
-        passes, copy = self.sent[tracker]
-        if passes != tracker.passes or copy is None:
-            return passes != tracker.passes
-        values = self._values(tracker)  # bits are compared, because NaN is not equal to itself
-        return values is None or not torch.equal(values.view(torch.int32), copy.view(torch.int32))
+    def _has_sent_changed(self) -> bool:
+        differences = []  # on accelerators, which are waited for only once
+        for tracker, (passes, sent) in self.sent.items():
+            if passes != tracker.passes:
+                return True
+            if sent is None:
+                continue
+            bits = self._bits(tracker)
+            if bits is None or (bits.shape, bits.device) != (sent.shape, sent.device):
+                return True
+            if not bits.is_cpu:
+                differences.append((bits != sent).any())
+            elif not torch.equal(bits, sent):
+                return True
+        return any(read_scalars(differences))
 
     # ---- the reduction ----
 
@@ -246,19 +260,13 @@ class Reducer:
         fallback = {"exchange": "vote:feedback=0"} if self.method.signs else {"aggregate": "median"}
         return self._segment(trackers, comm, {**fallback, "seed": seed})
 
-    def _complete(self, segment: Segment, trackers: Iterable[Tracker], weights: Mapping[Tracker, float], comm: Comm) -> None:
-        """Reduces the gradients that have a weight, if possible where they are."""
-        addresses, copies = [], []
-        for i, tracker in enumerate(trackers):
-            grad = tracker.parameter.grad if tracker in weights else None
-            if grad is not None and not (grad.dtype is REAL_DTYPE and is_host_memory(grad) and tracker.parameter.is_contiguous()):
-                copies.append(gradient_of(tracker.parameter))
-                grad = copies[-1].values
-            addresses.append(0 if grad is None else segment.address(i, grad))
-        segment.addresses[:-2], segment.weights = addresses, np.array([*(weights.get(t, 0.0) for t in trackers), 0.0, 0.0])
-        segment.complete(lambda sums: self.method.exact and not self.overlap or comm.all_reduce(sums.numpy()))
-        for vector in copies:
-            vector.store()
+    def _complete(self, segment: Segment, trackers: Collection[Tracker], weights: Mapping[Tracker, float], comm: Comm,
+                  has_overflowed: bool = False) -> None:
+        """Reduces the gradients that have a weight."""
+        segment.set_gradients([tracker.parameter.grad if tracker in weights else None for tracker in trackers],
+                              [weights.get(tracker, 0.0) for tracker in trackers])
+        needs_sums = self.overlap or not self.method.exact
+        segment.complete(lambda sums: needs_sums and comm.all_reduce(sums.numpy()), has_overflowed)
 
     def _reduce_among(self, ranks: tuple[int, ...], trackers: list[Tracker]) -> None:
         """Gives all ranks the result of ``ranks`` alone: a vote or a median would count the zeros of the others."""
@@ -294,7 +302,7 @@ class Reducer:
             raise TallyError(f"{self.owner} was called after close() or destroy_process_group()")
         error = self._find_error()
         if self.sent:
-            self.segments[0].is_stale |= bool(error) or any(map(self._has_changed, self.sent))
+            self.segments[0].is_stale |= bool(error) or self._has_sent_changed()
         self.sent, mine = {}, [] if error else [self._contributes(tracker) for tracker in self.names]
         mine += [tracker.parameter.grad is not None and not tracker.passes for tracker in self.names]
         used = self._find_used(mine, compare(self.comm, self.owner, self._describe(mine), error).same)
@@ -313,7 +321,7 @@ class Reducer:
     def discard(self) -> None:
         """Ends a step that has overflowed.  Collective."""
         if self.overlap:
-            self.segments[0].complete(lambda sums: self.comm.all_reduce(sums.numpy()), has_overflowed=True)
+            self._complete(self.segments[0], self._members[0], {}, self.comm, has_overflowed=True)
             self.sent, self.segments[0].holds_results = {}, False
 
     # ---- checkpoints ----

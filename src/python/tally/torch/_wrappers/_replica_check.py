@@ -8,7 +8,6 @@ a program may finally load another model on one rank.
 from __future__ import annotations
 
 import functools
-import importlib
 import pathlib
 import re
 import weakref
@@ -17,6 +16,7 @@ from typing import Any
 
 import numpy as np
 import torch
+from torch.optim.optimizer import register_optimizer_step_post_hook
 
 from tally._dist_optimizer import unopened
 from tally._library import LIBRARY, TallyError
@@ -43,8 +43,15 @@ def _after_any_step(optimizer: Any, *_: Any) -> None:
 @functools.cache
 def watch_optimizers() -> None:
     """Lets the checks see the steps of optimizers that are not wrapped."""
-    if hasattr(torch, "compiler"):
-        importlib.import_module("torch.optim.optimizer").register_optimizer_step_post_hook(torch.compiler.disable(_after_any_step))
+    register_optimizer_step_post_hook(torch.compiler.disable(_after_any_step))
+
+
+def _describe_processors(parameters: Iterable[torch.Tensor]) -> bytes:
+    """Returns what decides how an optimizer rounds its updates of these parameters."""
+    features = re.findall(r"(?m)^(?:flags|Features).*", pathlib.Path("/proc/cpuinfo").read_text())[:1]
+    devices = {torch.cuda.get_device_name(device) if device.type == "cuda" else device.type
+               for device in {parameter.device for parameter in parameters}}
+    return repr((features, sorted(devices), torch.__config__.show(), torch.get_num_threads())).encode()
 
 
 class ReplicaCheck:
@@ -101,9 +108,7 @@ class ReplicaCheck:
             return
         self._steps += 1
         if self._steps == 1:
-            features = re.findall(r"(?m)^(?:flags|Features).*", pathlib.Path("/proc/cpuinfo").read_text())[:1]
-            processor = repr((features, torch.__config__.show(), torch.get_num_threads()))
-            self._is_mixed = not compare(self._comm, "the first step", processor.encode()).same
+            self._is_mixed = not compare(self._comm, "the first step", _describe_processors(self._trained().values())).same
             self._comm.exchanges.append(self)
             named = list(self._trained().items())
             self._sampled = dict(named[::len(named) // _SAMPLED_TENSORS | 1])
