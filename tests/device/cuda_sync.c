@@ -1,0 +1,114 @@
+/* cuda_sync.c — tally_sync_reduce_cuda as a program calls it, against the stand-in driver. */
+
+#include "tally/tally.h"
+
+#include "device/stand_in/stand_in.h"
+#include "support/expect.h"
+
+#include <math.h>
+#include <stdlib.h>
+
+enum { LENGTH = 1000, BYTES = LENGTH * sizeof(tally_real), STEPS = 300 };
+
+static const double share = 1;
+static tally_comm *ranks;
+static cuda_stream stream;
+static cuda_address gradient;
+static void *tensors[1];
+
+static void start(void)
+{
+    cuda_context context;
+
+    cr_assert(cuInit(0) == CUDA_OK && cuDevicePrimaryCtxRetain(&context, 0) == CUDA_OK);
+    cr_assert(cuCtxPushCurrent_v2(context) == CUDA_OK);
+    cr_assert(cuStreamCreate(&stream, CUDA_STREAM_NON_BLOCKING) == CUDA_OK);
+    cr_assert(cuMemAlloc_v2(&gradient, BYTES) == CUDA_OK);
+    tensors[0] = (void *)(uintptr_t)gradient;
+    expect_ok(tally_comm_open(&ranks, "self"));
+}
+
+static tally_sync *open_sync(const char *strategy)
+{
+    tally_sync *s;
+
+    expect_ok(tally_sync_new(&s));
+    expect_ok(tally_sync_set(s, "strategy", strategy));
+    expect_ok(tally_sync_add(s, "w", TALLY_WEIGHT, 2, (size_t[]){40, LENGTH / 40}));
+    expect_ok(tally_sync_open(s, ranks));
+    return s;
+}
+
+static void finish(tally_sync *s)
+{
+    const stand_in_state *state = stand_in_cuda_state();
+
+    tally_sync_close(s);
+    tally_comm_close(ranks);
+    cr_assert(eq(int, state->violations, 0));
+    cr_assert(eq(int, state->allocations, 1), "the gradient");
+    cr_assert(eq(int, state->modules, 0));
+    cr_assert(eq(int, state->references[0], 1));
+}
+
+/* The loop of docs/example/cuda.cu.  The gradient is still on its way when the call begins. */
+static void train(const char *strategy)
+{
+    static tally_real w[LENGTH], g[LENGTH], result[LENGTH];
+    double loss = 0;
+
+    start();
+    tally_sync *on_gpu = open_sync(strategy), *on_host = open_sync(strategy);
+
+    for (int step = 0; step < STEPS; step++) {
+        const double rate = 0.02 * (STEPS - step) / STEPS;
+
+        for (int i = 0; i < LENGTH; i++)
+            g[i] = w[i] - (tally_real)sin(i);
+        cr_assert(cuMemcpyHtoDAsync_v2(gradient, g, BYTES, stream) == CUDA_OK);
+        expect_ok(tally_sync_reduce_cuda(on_gpu, rate, tensors, &share, stream));
+        cr_assert(cuMemcpyDtoH_v2(result, gradient, BYTES) == CUDA_OK);
+        expect_ok(tally_sync_reduce(on_host, rate, (tally_real *[]){g}, &share));
+        cr_assert(memcmp(result, g, BYTES) == 0, "step %d", step);
+        for (int i = 0; i < LENGTH; i++)
+            w[i] -= (tally_real)rate * result[i];
+    }
+    for (int i = 0; i < LENGTH; i++)
+        loss += pow(w[i] - sin(i), 2) / 2;
+    cr_assert(lt(dbl, loss, 1));
+    tally_sync_close(on_host);
+    finish(on_gpu);
+}
+
+Test(cuda_sync, the_vote_learns_with_the_bits_of_the_host)
+{
+    train("vote");
+}
+
+Test(cuda_sync, so_does_all_reduce)
+{
+    train("allreduce");
+}
+
+Test(cuda_sync, refuses_host_memory)
+{
+    static tally_real g[LENGTH];
+
+    start();
+    tally_sync *s = open_sync("vote");
+
+    expect_fail(tally_sync_reduce_cuda(s, 0, (void *[]){g}, &share, stream), OPTION,
+                "is in host memory");
+    finish(s);
+}
+
+Test(cuda_sync, refuses_a_gpu_whose_kernel_differs)
+{
+    setenv("STAND_IN_CUDA_SKIP", "magnitudes", 1);
+    start();
+    tally_sync *s = open_sync("vote");
+
+    expect_fail(tally_sync_reduce_cuda(s, 0, tensors, &share, stream), MISMATCH,
+                "magnitudes");
+    finish(s);
+}
