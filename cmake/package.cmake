@@ -35,8 +35,8 @@ set(CPACK_DEBIAN_PYTHON_PACKAGE_SECTION python)
 set(CPACK_DEBIAN_PYTHON_PACKAGE_ARCHITECTURE all)
 set(CPACK_DEBIAN_PYTHON_PACKAGE_SHLIBDEPS OFF)
 set(CPACK_DEBIAN_PYTHON_PACKAGE_DEPENDS
-  "python3, python3-numpy, tally (>= ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})")
-set(CPACK_DEBIAN_PYTHON_PACKAGE_RECOMMENDS "python3-torch, python3-mpi4py")
+  "python3 (>= 3.11), python3-numpy, tally (>= ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})")
+set(CPACK_DEBIAN_PYTHON_PACKAGE_RECOMMENDS "python3-mpi4py")
 set(CPACK_COMPONENT_PYTHON_DESCRIPTION "Tally's exchanges in programs in Python, and for PyTorch")
 
 set(CMAKE_SKIP_PACKAGE_ALL_DEPENDENCY ON) # the target package wants no tests built

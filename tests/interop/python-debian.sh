@@ -1,14 +1,13 @@
 #!/usr/bin/env bash
-# The Python package with Debian's own packages: PyTorch 1.13, mpi4py, and installations by pip.
+# The Python package with Debian's own packages: NumPy, mpi4py, and installations by pip.
 . "$(dirname "$0")/../program/lib.sh"
 . "$(dirname "$0")/python-lib.sh"
 
 python=/usr/bin/python3
-"$python" -c 'import importlib.util as u; assert all(map(u.find_spec, ("torch", "mpi4py", "ensurepip", "wheel")))' \
-    2>/dev/null || skip "needs Debian's python3-torch, python3-mpi4py, python3-venv and python3-wheel: launch/setup --test"
+"$python" -c 'import importlib.util as u; assert all(map(u.find_spec, ("numpy", "mpi4py", "ensurepip", "wheel")))' \
+    2>/dev/null || skip "needs Debian's python3-numpy, python3-mpi4py, python3-venv and python3-wheel: launch/setup --test"
 use_package
 
-program 2 wrappers || fail "wrappers: $(tail -n 20 "$work/out")"
 program 2 arrays mpi4py || fail "arrays with mpi4py: $(tail -n 20 "$work/out")"
 for order in adopted mpi4py-first tally-first; do
     { program 2 finalize $order "$work/$order" && [ "$(cat "$work/out")" = ended ]; } ||
@@ -22,7 +21,6 @@ if is_full; then
     ! program 2 async_exit && grep -q 'rank 1 called "farewell' "$work/out" ||
         fail "an exit between async steps: $(tail -n 20 "$work/out")"
     program 2 arrays || fail "arrays: $(tail -n 20 "$work/out")"
-    program 2 models || fail "models: $(tail -n 20 "$work/out")"
     program 3 arrays mpi4py || fail "arrays with mpi4py on 3 ranks: $(tail -n 20 "$work/out")"
 fi
 

@@ -6,13 +6,7 @@ unset PYTHONDONTWRITEBYTECODE # the references are installed without bytecode, a
 export OMP_NUM_THREADS=1 HF_HUB_OFFLINE=1 GLOO_SOCKET_IFNAME=lo
 
 # use_pytorch_2: sets $python to the interpreter of tests/python/environment, or skips the test.
-use_pytorch_2() {
-    python=$("$root/tests/python/environment" python) || exit
-    "$python" -c 'import importlib.metadata as m, sys; sys.exit(m.version("torch").startswith("1."))' || {
-        echo "FAIL: $python does not have PyTorch 2" >&2
-        exit 1
-    }
-}
+use_pytorch_2() { python=$("$root/tests/python/environment" python) || exit; }
 
 # use_package: `import tally` finds the package of the sources and the library of the build.
 use_package() { export TALLY_LIBRARY=$LIBRARY PYTHONPATH=$root/src/python; }

@@ -1,16 +1,18 @@
 #!/usr/bin/env bash
-# Programs in Python with PyTorch 2: what several ranks do with arrays and models, and what becomes of
-# them when one fails.  python-debian.sh has two ranks.
+# Programs in Python with PyTorch: what several ranks do with arrays and models, and what becomes of
+# them when one fails.
 . "$(dirname "$0")/../program/lib.sh"
 . "$(dirname "$0")/python-lib.sh"
 use_pytorch_2
 use_package
 
-for n in 1 3; do
+for n in 1 2 3; do
     with_full_exit program "$n" arrays || fail "arrays on $n ranks: $(tail -n 20 "$work/out")"
     program "$n" models || fail "models on $n ranks: $(tail -n 20 "$work/out")"
 done
-with_full_exit program 3 wrappers || fail "wrappers: $(tail -n 20 "$work/out")"
+for n in 2 3; do
+    with_full_exit program "$n" wrappers || fail "wrappers on $n ranks: $(tail -n 20 "$work/out")"
+done
 program 2 cases_device && grep -q "staged passed" "$work/out" || fail "staging: $(tail -n 20 "$work/out")"
 
 # A program for DistributedDataParallel moves by two lines besides its heading, and learns as much.

@@ -10,7 +10,7 @@ from torch import nn
 
 import tally.torch as tally
 from cases import ALL, MINE, RANK, SIZE, X, expect_close, net, run, sgd
-from standin import SET_UP, Remote
+from standin import Remote
 
 
 def remote_net(seed):
@@ -29,8 +29,6 @@ def train(model, optimizer, x):
 
 
 def test_device_tensors_are_staged():
-    if SET_UP is None:  # PyTorch 1.13
-        return
     mine = Remote(torch.full((3,), RANK + 1.))
     assert mine.device.type != "cpu"
     assert tally.allgather(mine).cpu().sum() == 3 * tally.allreduce(mine, op=tally.Sum).cpu()[0]

@@ -4,9 +4,7 @@ import torch
 from torch.utils._pytree import tree_map
 
 DEVICE = "standin:0"
-SET_UP = getattr(getattr(torch.utils, "backend_registration", None), "_setup_privateuseone_for_python_backend", None)
-if SET_UP:
-    SET_UP("standin")  # before the first backward pass, which looks for devices
+torch.utils.backend_registration._setup_privateuseone_for_python_backend("standin")  # before the first backward pass, which looks for devices
 to_host = []  # the tensors that values of the device were copied to
 
 
@@ -41,6 +39,5 @@ def empty(size, *_, dtype=None, **__):
     return Remote(torch.empty(size, dtype=dtype))
 
 
-if SET_UP:
-    for operator in "aten::empty.memory_format", "aten::empty_strided":
-        torch.library.impl(operator, "privateuseone")(empty)
+for operator in "aten::empty.memory_format", "aten::empty_strided":
+    torch.library.impl(operator, "privateuseone")(empty)

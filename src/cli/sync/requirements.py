@@ -62,7 +62,7 @@ def list_requirements(script: str, is_wheel: str, *folders: str) -> None:
 
 
 def problems(wanted: str) -> str:
-    found = [] if sys.version_info >= (3, 9) else ["it is older than 3.9"]
+    found = [] if sys.version_info >= (3, 11) else ["it is older than 3.11"]
     for name, _, version in (word.partition("=") for word in wanted.split()):
         if not util.find_spec(name):
             found.append(f"{name} is missing")

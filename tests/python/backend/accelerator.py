@@ -8,12 +8,13 @@ import contextlib
 import copy
 import gc
 import os
+import runpy
 import threading
 import time
 from collections.abc import Callable, Iterator
 from datetime import timedelta
 from typing import Any
-from unittest import mock
+from unittest import TestCase, mock
 
 import torch
 import torch.distributed as dist
@@ -180,6 +181,10 @@ def test_other_releases_of_pytorch() -> None:
     check = _torch_internals.check.__wrapped__
     with mock.patch.object(torch, "__version__", "2.100.0a0+git"):
         check()
+    with mock.patch.object(torch, "__version__", "2.11.0a0+git"):
+        runpy.run_path(_torch_internals.__file__)
+    with mock.patch.object(torch, "__version__", "2.9.1"), TestCase().assertRaisesRegex(ImportError, "PyTorch 2.11 or later"):
+        runpy.run_path(_torch_internals.__file__)
     with mock.patch.dict(_torch_internals._PRIVATE, gone="torch:_C._gone"):
         expect_error("needs torch._C._gone", check)
     expect_error("needs Module.gone", lambda: _torch_internals.patch(torch.nn.Module, "gone", print))

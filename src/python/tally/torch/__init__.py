@@ -10,7 +10,7 @@
         optimizer.step()                              # reduces the gradients over all ranks first
 
 The common calls of ``torch.distributed`` and ``horovod.torch`` exist under their usual names.
-With PyTorch 2, importing this package registers the ``torch.distributed`` backend ``"tally"``, and
+The package needs PyTorch 2.11 or later.  Importing it registers the ``torch.distributed`` backend ``"tally"``, and
 ``python3 -m tally.torch train.py`` runs an unedited torchrun program on it.
 
 The backend needs no master address.  It has every collective and point-to-point call, reduction and dtype:
@@ -34,6 +34,7 @@ import sys as _sys
 import torch as _torch
 
 from tally import Comm, TallyError, _torchrun, rank, size, use
+from tally.torch import _torch_internals  # noqa: F401 (first, since it checks the version of PyTorch)
 from tally.torch._hook import Hook
 from tally.torch._wrappers._broadcast import broadcast_optimizer_state, broadcast_parameters
 from tally.torch._wrappers._collectives import (ReduceOp, all_gather, all_gather_object, all_reduce, barrier,
@@ -54,7 +55,7 @@ for _name in "_broadcast", "_collectives", "_ddp", "_horovod", "_local", "_optim
     _sys.modules[f"{__name__}.{_name}"] = _sys.modules[f"{__name__}._wrappers.{_name}"]
 
 _torchrun.copy_from_launcher()
-if _torch.distributed.is_available() and not _torch.__version__.startswith("1."):
+if _torch.distributed.is_available():
     from tally.torch._backend import _process_group  # noqa: F401 (registers the torch.distributed backend)
 
 # In the order of the reference.

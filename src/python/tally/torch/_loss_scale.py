@@ -23,7 +23,7 @@ def _observe(is_scaling: bool, original: Any, scaler: Any, *args: Any, **kwargs:
 def watch() -> None:
     """Observes every ``GradScaler`` from now on."""
     for name in "scale", "unscale_", "update":
-        patch(getattr(torch.amp, "GradScaler", None) or torch.cuda.amp.GradScaler, name, functools.partial(_observe, name == "scale"))
+        patch(torch.amp.GradScaler, name, functools.partial(_observe, name == "scale"))
 
 
 def is_active() -> bool:

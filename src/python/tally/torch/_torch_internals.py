@@ -1,7 +1,7 @@
-"""The only module that patches PyTorch or uses its private names, and the version that these are tested with.
+"""The only module that patches PyTorch or uses its private names, and the versions that these work with.
 
 A name that a release has removed is an error at start-up: ``check`` looks up every private name, and ``patch``
-refuses to replace what does not exist.  Importing this module works with any PyTorch.
+refuses to replace what does not exist.  Importing this module refuses a PyTorch that is too old.
 """
 
 from __future__ import annotations
@@ -19,7 +19,16 @@ import torch
 
 from tally._library import TallyError
 
-TESTED_VERSION = "2.16"
+OLDEST_VERSION, TESTED_VERSION = "2.11", "2.16"
+
+
+def _release(version: str) -> list[int]:
+    return [int(part) for part in version.split(".")[:2]]
+
+
+if _release(torch.__version__) < _release(OLDEST_VERSION):
+    raise ImportError(f"tally.torch needs PyTorch {OLDEST_VERSION} or later, but this is {torch.__version__}: "
+                      f"pip install 'torch>={OLDEST_VERSION}'")
 
 _C10D = "torch.distributed.distributed_c10d"
 _PRIVATE = {
@@ -84,8 +93,8 @@ def attribute(owner: object, name: str) -> Any:
 
 
 def has_step_hooks(optimizer: torch.optim.Optimizer) -> bool:
-    """Returns whether the program has registered any with this optimizer.  PyTorch 1 has none."""
-    return any(getattr(optimizer, name, None) for name in ("_optimizer_step_pre_hooks", "_optimizer_step_post_hooks"))
+    """Returns whether the program has registered any with this optimizer."""
+    return any(attribute(optimizer, name) for name in ("_optimizer_step_pre_hooks", "_optimizer_step_post_hooks"))
 
 
 def check_arguments(function: Callable[..., Any], *names: str) -> None:
@@ -98,8 +107,7 @@ def check_arguments(function: Callable[..., Any], *names: str) -> None:
 @functools.cache
 def check() -> None:
     """Raises if a private name is missing, and warns once if PyTorch is newer than the tested version."""
-    found, tested = ([int(part) for part in version.split(".")[:2]] for version in (torch.__version__, TESTED_VERSION))
-    if found > tested and os.environ.get("RANK", "0") == "0":
+    if _release(torch.__version__) > _release(TESTED_VERSION) and os.environ.get("RANK", "0") == "0":
         print(f"tally: WARNING: Tally relies on internals of PyTorch and is tested up to version {TESTED_VERSION}, but "
               f"this is {torch.__version__}; compare a short run with one under torchrun", file=sys.stderr, flush=True)
     for key in _PRIVATE:
@@ -111,7 +119,7 @@ def check() -> None:
 def check_for_groups() -> None:
     """Raises if a private name is missing that only --strategy needs."""
     for key in _PRIVATE_FOR_GROUPS:
-        if not key.startswith("fsdp_"):  # patched if PyTorch has FSDP2
+        if not key.startswith("fsdp_"):  # patch_private looks these up
             private(key)
 
 
@@ -174,16 +182,16 @@ def unshard_like(module: Any, originals: dict[tuple[Any, str], torch.Tensor]) ->
 
 
 def renew_scheduled_step(optimizer: torch.optim.Optimizer) -> None:
-    """A scheduler has wrapped the step() of an earlier class to see its calls: PyTorch 1 counts them, and 2 sets a flag."""
+    """A scheduler has wrapped the step() of an earlier class to set a flag when it is called."""
     reference = weakref.ref(optimizer)
 
     @functools.wraps(type(optimizer).step)
     def step(*arguments: Any, **options: Any) -> Any:
         alive: Any = reference()
-        alive._step_count, alive._opt_called = getattr(alive, "_step_count", 0) + 1, True
+        alive._opt_called = True
         return type(alive).step(alive, *arguments, **options)
 
-    step._with_counter = step._wrapped_by_lr_sched = True  # type: ignore[attr-defined]
+    step._wrapped_by_lr_sched = True  # type: ignore[attr-defined]
     optimizer.step = step  # type: ignore[method-assign]
 
 

@@ -39,7 +39,7 @@ NAME = "tally"
 # The enumerations of tally/process_group.h.
 (_BARRIER, _BROADCAST, _ALL_REDUCE, _REDUCE, _REDUCE_SCATTER, _ALL_GATHER, _GATHER, _SCATTER,
  _ALL_TO_ALL, _SEND, _RECEIVE) = range(11)
-_DTYPES = {getattr(torch, name): code for name, code in _comm.DTYPES.items() if hasattr(torch, name)}
+_DTYPES = {getattr(torch, name): code for name, code in _comm.DTYPES.items()}
 _REDUCTIONS = {name: code for code, name in enumerate(
     ("SUM", "AVG", "PRODUCT", "MIN", "MAX", "BAND", "BOR", "BXOR"))}
 _SUM = dist.ReduceOp.SUM

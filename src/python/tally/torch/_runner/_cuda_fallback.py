@@ -28,7 +28,7 @@ _thread = threading.local()  # PyTorch's modes belong to a thread
 
 def has_accelerator() -> bool:
     """Returns whether PyTorch can use a GPU or another accelerator."""
-    return bool(getattr(torch, "accelerator", torch.cuda).is_available())
+    return bool(torch.accelerator.is_available())
 
 
 def _is_gpu(device: object) -> bool:
@@ -108,7 +108,7 @@ def activate() -> None:
 
 
 def _patch_device_modules(name: str, replacement: Callable[..., Any]) -> None:
-    for module in torch.cuda, getattr(torch, "accelerator", None):
+    for module in torch.cuda, torch.accelerator:
         if hasattr(module, name):
             patch(module, name, replacement)
 

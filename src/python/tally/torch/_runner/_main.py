@@ -194,9 +194,8 @@ def _end_job(comm: Comm, code: int, message: str) -> NoReturn:
 
 
 def _check_setup(flags: argparse.Namespace, comm: Comm) -> None:
-    if not torch.distributed.is_available() or torch.__version__.startswith("1."):
-        raise TallyError(f"the runner needs PyTorch 2 with torch.distributed, found "
-                         f"{torch.__version__}")
+    if not torch.distributed.is_available():
+        raise TallyError(f"the runner needs torch.distributed, which this build of PyTorch {torch.__version__} lacks")
     comm.agree(None if flags.module or os.path.exists(flags.program)
                else f"cannot open {flags.program} on rank {comm.rank}: no such file")
 
@@ -219,7 +218,7 @@ def main() -> None:
         _check_setup(flags, comm)
         _check_flags(flags)
         _load_plugins(flags.plugin, comm)
-        from tally.torch._runner._takeover import Takeover  # needs PyTorch 2
+        from tally.torch._runner._takeover import Takeover  # needs torch.distributed
 
         _set_environment(comm)
         takeover = Takeover(flags, {} if _has_two_levels(flags) else _exchange_options(flags))

@@ -72,8 +72,7 @@ class Takeover:
 
         patch(distributed_c10d, "init_process_group", self._init_process_group, dist)
         patch_private("new_process_group", self._new_process_group)
-        if hasattr(dist, "split_group"):
-            patch(distributed_c10d, "split_group", _split_group, dist)
+        patch(distributed_c10d, "split_group", _split_group, dist)
         patch(distributed_c10d, "monitored_barrier", _monitored_barrier, dist)
         patch(torch.multiprocessing, "spawn", self._spawn)
         if not _cuda_fallback.has_accelerator():
