@@ -28,7 +28,7 @@ set(isa_names tally_activation_forward tally_activation_backward
   tally_multiplicative_start tally_multiplicative_walk tally_multiplicative_scale admm_loops_table stage_quantizer_kernels
   tally_random_run tally_codec_coins tally_pack_codes tally_unpack_codes tally_code_beyond)
 set(kernels)
-tally_family(kernels src/kernels/device)
+tally_family(kernels src/kernels/device kernels.def)
 list(APPEND isa_sources ${kernels})
 list(TRANSFORM kernels REPLACE ".*/(.*)\\.c" "kernel_\\1")
 list(APPEND isa_names ${kernels})

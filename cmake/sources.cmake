@@ -7,9 +7,11 @@ function(tally_sources out)
   set(${out} ${found} PARENT_SCOPE)
 endfunction()
 
-# Appends to `out` one source per line of DIR/list.def: RULE(sgd) is DIR/sgd.c.
+# Appends to `out` one source per line of DIR/list.def: RULE(sgd) is DIR/sgd.c.  A third argument names another list.
 function(tally_family out dir)
-  cmake_path(SET list NORMALIZE ${CMAKE_CURRENT_SOURCE_DIR}/${dir}/list.def)
+  list(APPEND ARGN list.def)
+  list(GET ARGN 0 file)
+  cmake_path(SET list NORMALIZE ${CMAKE_CURRENT_SOURCE_DIR}/${dir}/${file})
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${list})
   file(STRINGS ${list} lines REGEX "^[A-Z]+\\([a-z0-9_]+\\)")
   foreach(line ${lines})

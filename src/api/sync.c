@@ -335,6 +335,12 @@ tally_status tally_sync_begin(tally_sync *s, double rate, tally_real **g)
     return TALLY_OK;
 }
 
+tally_status sync_open_on_device(tally_sync *s)
+{
+    if (s->on_device.device) return TALLY_OK;
+    return device_exchange_open(&s->on_device, &s->gradient, s->device);
+}
+
 tally_status sync_begin_on_device(tally_sync *s, double rate)
 {
     TALLY_TRY(sync_prepare_step(s));
@@ -481,7 +487,9 @@ void tally_sync_close(tally_sync *s)
 {
     if (!s) return;
     tally_exchange_close(&s->exchange);
-    sync_close_devices(s);
+    device_exchange_close(&s->on_device);
+    device_sums_close(&s->sums);
+    device_close(s->accelerator);
     /* The other ranks may still wait for this one. */
     if (s->failure && s->given->size > 1) s->given->ragged = true;
     tally_metrics_close(s->metrics);

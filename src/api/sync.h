@@ -95,6 +95,9 @@ tally_status sync_guard(tally_sync *s, tally_status status);
 /* Precedes the first collective of a step.  Collective. */
 tally_status sync_prepare_step(tally_sync *s);
 
+/* Opens s->on_device, unless it is open. */
+tally_status sync_open_on_device(tally_sync *s);
+
 /* tally_sync_begin for the program's own tensors. */
 tally_status sync_begin_on_device(tally_sync *s, double rate);
 
@@ -105,10 +108,6 @@ void sync_mark_ready(tally_sync *s, size_t i);
 
 /* Makes s take the calls for a GPU to that device, which it then owns.  Before the first of them. */
 tally_status sync_use_accelerator(tally_sync *s, device *d);
-
-/* Opens s->on_device, unless it is open. */
-tally_status sync_open_on_device(tally_sync *s);
-void sync_close_devices(tally_sync *s);
 
 /* ---- sync_gradients.c: the calls of tally/sync.h, on s->inputs ---- */
 

@@ -50,19 +50,6 @@ void tally_sync_allocator(tally_sync *s, void *(*allocate)(void *context, size_t
 
 /* ---- devices ---- */
 
-tally_status sync_open_on_device(tally_sync *s)
-{
-    if (s->on_device.device) return TALLY_OK;
-    return device_exchange_open(&s->on_device, &s->gradient, s->device);
-}
-
-void sync_close_devices(tally_sync *s)
-{
-    device_exchange_close(&s->on_device);
-    device_sums_close(&s->sums);
-    device_close(s->accelerator);
-}
-
 /* Between steps.  The state passes through the host. */
 static tally_status move_to(tally_sync *s, device *d)
 {

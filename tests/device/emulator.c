@@ -32,7 +32,7 @@ static void run_thread(const void *context)
 #define KERNEL(name)                                                                   \
     if (l->kernel == KERNEL_##name)                                                    \
         name(*(const name##_arguments *)l->arguments, l->items);
-#include "kernels/device/list.def"
+#include "kernels/device/kernels.def"
 #undef KERNEL
 }
 

@@ -96,7 +96,7 @@ static void fill(sample *s, uint64_t seed)
             set_value(s->values[t], shapes[t].type, i, draw(&g));
             set_value(s->earlier[t], shapes[t].type, i, draw(&g));
         }
-    set_value(s->values[0], DEVICE_FLOAT32, 700, INFINITY);
+    set_value(s->values[0], DEVICE_FLOAT32, 700, (float)INFINITY);
     for (size_t i = 0; i < LENGTH; i++)
         s->residual[i] = (tally_real)draw(&g);
     for (size_t i = 0; i < WORDS; i++)

@@ -18,8 +18,8 @@ static const struct {
     {"kernels/device/kernels.h", (const unsigned char[]){
 #embed "kernels.h" suffix(, 0)
     }},
-    {"kernels/device/list.def", (const unsigned char[]){
-#embed "list.def" suffix(, 0)
+    {"kernels/device/kernels.def", (const unsigned char[]){
+#embed "kernels.def" suffix(, 0)
     }},
     {"kernels/device/blocks.h", (const unsigned char[]){
 #embed "blocks.h" suffix(, 0)

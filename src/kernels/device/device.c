@@ -64,7 +64,7 @@ const char *device_kernel_name(device_kernel kernel)
 {
     static const char *const names[] = {
 #define KERNEL(name) #name,
-#include "kernels/device/list.def"
+#include "kernels/device/kernels.def"
 #undef KERNEL
     };
 
@@ -75,7 +75,7 @@ size_t device_argument_bytes(device_kernel kernel)
 {
     static const size_t bytes[] = {
 #define KERNEL(name) sizeof(name##_arguments),
-#include "kernels/device/list.def"
+#include "kernels/device/kernels.def"
 #undef KERNEL
     };
 

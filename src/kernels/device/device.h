@@ -12,7 +12,7 @@
 typedef enum device_kernel {
 
 #define KERNEL(name) KERNEL_##name,
-#include "kernels/device/list.def"
+#include "kernels/device/kernels.def"
 #undef KERNEL
     DEVICE_KERNELS
 } device_kernel;

@@ -8,12 +8,12 @@
 #include <string.h>
 
 #define KERNEL(name) tally_range_work kernel_##name##_avx2, kernel_##name##_avx512;
-#include "kernels/device/list.def"
+#include "kernels/device/kernels.def"
 #undef KERNEL
 
 static tally_range_work *const kernels[DEVICE_KERNELS][TALLY_ISAS] = {
 #define KERNEL(name) TALLY_EACH_ISA(kernel_##name),
-#include "kernels/device/list.def"
+#include "kernels/device/kernels.def"
 #undef KERNEL
 };
 

@@ -122,7 +122,7 @@ typedef struct decode_signs_arguments {
 /* Each takes its arguments, and computes the items [first, end). */
 #define KERNEL(name)                                                                   \
     KERNEL_FUNCTION kernel_##name(const void *arguments, size_t first, size_t end);
-#include "kernels/device/list.def"
+#include "kernels/device/kernels.def"
 #undef KERNEL
 
 #endif

@@ -62,6 +62,7 @@ enum { TALLY_LANES = 32, TALLY_SIGN_VALUES = 32, TALLY_SIGN_VECTORS = 1, THREADS
     UNROLLED                                                                           \
     for (unsigned k = 0, i = THREAD; k < OWN_VALUES; k++, i += THREADS)                \
         if (i - (unsigned)(from) < (unsigned)(to) - (unsigned)(from))
+
 // NOLINTEND(bugprone-macro-parentheses)
 
 INLINE size_t least(size_t a, size_t b)

@@ -20,5 +20,5 @@
                                                                                        \
         if (item < items) kernel_##name(&arguments, item, item + 1);                   \
     }
-#include "kernels/device/list.def"
+#include "kernels/device/kernels.def"
 #undef KERNEL

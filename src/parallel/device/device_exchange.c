@@ -105,14 +105,6 @@ bool device_exchange_has_batch(const device_exchange *e)
     return added_span(e).count >= batch_values(e);
 }
 
-tally_span device_exchange_unsent(const device_exchange *e, size_t first)
-{
-    const tally_span *plan = e->gradient->exchange->plan,
-                     last = plan[e->gradient->unsent - 1];
-
-    return (tally_span){plan[first].first, last.first + last.count - plan[first].first};
-}
-
 tally_status device_exchange_send(device_exchange *e, size_t first_tensor)
 {
     const tally_layout *layout = layout_of(e);

@@ -87,7 +87,13 @@ tally_status device_exchange_store(device_exchange *e, const device_tensor *tens
 /* ---- for the methods ---- */
 
 /* The coordinates of the buckets [first, e->gradient->unsent). */
-tally_span device_exchange_unsent(const device_exchange *e, size_t first);
+static inline tally_span device_exchange_unsent(const device_exchange *e, size_t first)
+{
+    const tally_span *plan = e->gradient->exchange->plan,
+                     last = plan[e->gradient->unsent - 1];
+
+    return (tally_span){plan[first].first, last.first + last.count - plan[first].first};
+}
 
 /* staged.c: a result in host memory, for tensors on another device. */
 tally_status staged_store(device_exchange *e, device_tensors tensors);

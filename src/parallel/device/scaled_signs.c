@@ -7,16 +7,12 @@
  * exchange/gather.c has the equations.  The messages and the state are the same as there, bit for bit.
  * Besides the residual, the device holds a flat vector and the messages. */
 
-#include "base/declaration.h"
-#include "base/option.h"
 #include "base/scalar.h"
 #include "kernels/bits/bits.h"
-#include "parallel/codec/codec.h"
 #include "parallel/device/device_exchange.h"
 #include "parallel/exchange/gather.h"
 
 #include <math.h>
-#include <stdlib.h>
 #include <string.h>
 
 /* A thread sums a block, so longer ones leave a GPU idle. */
@@ -41,34 +37,11 @@ typedef struct signs {
     message_list own; /* what it sums, once for each sender; then its answer */
 } signs;
 
-/* ---- which exchanges ---- */
-
-/* The values that share a scale; 0 for another compressor. */
-static size_t block_of(const tally_codec *k)
-{
-    const tally_about *about = &k->ops->about;
-    char text[TALLY_OPTION_TEXT_MOST];
-
-    if (strcmp(about->name, tally_codec_sign.about.name) != 0 ||
-        tally_provides(about, k->options, "rms_scale"))
-        return 0;
-    return strtoull(tally_options_get(about, k->options, "block", text), NULL, 10);
-}
-
 static bool suits(const tally_exchange *x)
 {
-    if (x->ops != &tally_exchange_gather) return false;
-    const gather_state *o = x->inner;
-    const gather *g = x->options;
-    const size_t block = block_of(&o->codec);
-    const bool has_plain_feedback =
-        o->error && !o->velocity && isnan(g->decay) && g->warmup == 0;
-    const bool answers_alike =
-        o->form == SHARDED && block_of(&o->back) == block && o->owner == o->error;
+    const size_t block = gather_sign_block(x);
 
-    return block > 0 && block <= MAX_SIGN_BLOCK && has_plain_feedback &&
-           gather_takes_plain_mean(x) && two_level_is_flat(&o->levels) &&
-           (o->form == ALL || answers_alike);
+    return block > 0 && block <= MAX_SIGN_BLOCK;
 }
 
 /* ---- where the messages lie ---- */
@@ -184,7 +157,7 @@ static tally_status open(device_exchange *e)
     const tally_group *peers = peers_of(x);
     signs *s = e->inner;
 
-    s->block = block_of(&state_of(e)->codec);
+    s->block = gather_sign_block(x);
     TALLY_TRY(device_arena_allocate(&e->arena, DEVICE_MEMORY,
                                     x->layout->length * sizeof *s->values,
                                     (void *)&s->values));

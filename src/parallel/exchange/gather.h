@@ -110,6 +110,10 @@ tally_status gather_open_state(tally_exchange *x, const tally_layout *layout);
 void gather_wire(const tally_exchange *x, size_t k, uint64_t step, tally_bill *bill);
 void gather_close(tally_exchange *x);
 
+/* The values that share a scale, if x is a gather in one level that does no more than this: the mean of
+ * scaled signs with plain error feedback, and any replies alike.  Otherwise 0. */
+size_t gather_sign_block(const tally_exchange *x);
+
 /* ---- gather_host.c ---- */
 
 tally_status gather_open_host(tally_exchange *x);

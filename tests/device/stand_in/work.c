@@ -20,7 +20,7 @@ static const struct kernel {
 } kernels[] = {
 
 #define KERNEL(name) {#name, kernel_##name, sizeof(name##_arguments)},
-#include "kernels/device/list.def"
+#include "kernels/device/kernels.def"
 #undef KERNEL
 };
 
