@@ -90,6 +90,46 @@ Test(cuda_sync, so_does_all_reduce)
     train("allreduce");
 }
 
+typedef struct cache {
+    int allocated, released;
+    bool is_full;
+} cache;
+
+static void *take_from_cache(void *context, size_t bytes)
+{
+    cache *c = context;
+    cuda_address at = 0;
+
+    if (c->is_full || cuMemAlloc_v2(&at, bytes) != CUDA_OK) return NULL;
+    c->allocated++;
+    return (void *)(uintptr_t)at;
+}
+
+static void return_to_cache(void *context, void *at)
+{
+    ((cache *)context)->released += cuMemFree_v2((uintptr_t)at) == CUDA_OK;
+}
+
+Test(cuda_sync, takes_memory_from_the_program)
+{
+    static const tally_real zeros[LENGTH];
+    cache c = {0};
+
+    start();
+    cr_assert(cuMemcpyHtoDAsync_v2(gradient, zeros, BYTES, stream) == CUDA_OK);
+    tally_sync *s = open_sync("vote"), *refused = open_sync("vote");
+
+    tally_sync_allocator(s, take_from_cache, return_to_cache, &c);
+    expect_ok(tally_sync_reduce_cuda(s, 0, tensors, &share, stream));
+    tally_sync_allocator(refused, take_from_cache, return_to_cache, &c);
+    c.is_full = true;
+    expect_fail(tally_sync_reduce_cuda(refused, 0, tensors, &share, stream), MEMORY,
+                "allocator failed");
+    tally_sync_close(refused);
+    finish(s);
+    cr_assert(c.allocated > 0 && c.released == c.allocated);
+}
+
 Test(cuda_sync, refuses_host_memory)
 {
     static tally_real g[LENGTH];

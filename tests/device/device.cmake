@@ -4,7 +4,7 @@
 
 set(stand_in ${CMAKE_CURRENT_BINARY_DIR}/stand-in)
 set(kernel_sources)
-tally_family(kernel_sources ../src/kernels/device)
+tally_family(kernel_sources ../src/kernels/device kernels.def)
 add_library(stand_in_cuda SHARED device/stand_in/driver.c device/stand_in/memory.c device/stand_in/work.c
   ${kernel_sources})
 add_library(stand_in_nvrtc SHARED device/stand_in/nvrtc.c)

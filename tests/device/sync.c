@@ -1,0 +1,337 @@
+/* sync.c — the calls of tally/sync.h on the host and on the mock: equal bits, little traffic, and failures. */
+
+#include "tally/tally.h"
+
+#include "device/loop.h"
+#include "device/mock.h"
+#include "support/expect.h"
+
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+#include <xxhash.h>
+
+enum { MAX_RANKS = 5, STEPS = 25, RESTORE_STEP = 9 };
+
+/* A table, a tensor within a word, an empty one, and long ones of each type. */
+static loop_model mixed_model(const char *option, const char *value)
+{
+    return (loop_model){
+        .options = {option,              value, "bucket",    "8"               },
+        .shapes = { {70, 33},           {1, 5},          {0, 3},    {41, 53},            {29, 67}, {7, 31}},
+        .types = { TALLY_SYNC_FLOAT32, TALLY_SYNC_FLOAT16,        TALLY_SYNC_FLOAT32,
+                    TALLY_SYNC_BFLOAT16, TALLY_SYNC_FLOAT16, TALLY_SYNC_FLOAT64}
+    };
+}
+
+typedef struct method {
+    const char *option, *value, *comm;
+    tally_sync_result kind;
+    const device_method *expected;
+} method;
+
+static const method methods[] = {
+    {"strategy",    "vote",                               "sim:ranks=2",        TALLY_SYNC_SCALED_SIGNS, &device_method_vote  },
+    {"exchange",    "vote:form=sharded",                  "sim:ranks=3",        TALLY_SYNC_SIGNS,
+     &device_method_vote                                                                                                      },
+    {"exchange",    "vote:feedback=0,zero=skip,tie=zero", "sim:ranks=4",        TALLY_SYNC_SIGNS,
+     &device_method_vote                                                                                                      },
+    {"exchange",    "vote:zero=plus,tie=previous",        "sim:ranks=2",        TALLY_SYNC_SIGNS,
+     &device_method_vote                                                                                                      },
+    {"compression", "sign:block=64",                      "sim:ranks=2",        TALLY_SYNC_MEAN,
+     &device_method_scaled_signs                                                                                              },
+    {"compression", "sign:block=16",                      "sim:ranks=3",        TALLY_SYNC_SIGNS,
+     &device_method_scaled_signs                                                                                              },
+    {"compression", "sign:block=33",                      "sim:ranks=5",        TALLY_SYNC_MEAN,
+     &device_method_scaled_signs                                                                                              },
+    {"compression", "sign",                               "sim:ranks=1",        TALLY_SYNC_MEAN,
+     &device_method_scaled_signs                                                                                              },
+    {"strategy",    "vote",                               "sim:ranks=4,node=2", TALLY_SYNC_SCALED_SIGNS,
+     &device_method_staged                                                                                                    },
+    {"strategy",    "allreduce",                          "sim:ranks=2",        TALLY_SYNC_MEAN,         &device_method_staged},
+    {"strategy",    "powersgd",                           "sim:ranks=2",        TALLY_SYNC_MEAN,         &device_method_staged},
+    {"compression", "topk:k=0.1",                         "sim:ranks=2",        TALLY_SYNC_SIGNS,
+     &device_method_staged                                                                                                    },
+};
+
+enum { METHODS = sizeof methods / sizeof *methods };
+
+/* ---- a history with all that a program may do ---- */
+
+typedef enum placement {
+    ON_HOST,
+    ON_MOCK,
+    MIXED_RANKS,
+    ALTERNATING,
+    RESTORED_ON_MOCK,
+    RESTORED_ON_HOST,
+    PLACEMENTS
+} placement;
+
+typedef struct history {
+    const method *method;
+    placement placement;
+    int steps;
+    mock_record records[MAX_RANKS];
+    uint64_t hashes[MAX_RANKS]; /* of all results, and of the last state */
+} history;
+
+static bool is_on_mock(placement p, int rank, int step)
+{
+    return p == ON_MOCK || (p == MIXED_RANKS && rank % 2 == 0) ||
+           (p == ALTERNATING && (step + rank) % 3) ||
+           (p == RESTORED_ON_MOCK && step >= RESTORE_STEP) ||
+           (p == RESTORED_ON_HOST && step < RESTORE_STEP);
+}
+
+static tally_status take_pass(loop *l, history *h, int step, int pass)
+{
+    const double rate = step < 3 ? 0 : 0.1 / step,
+                 size = step == 5 && l->comm->rank == 0 ? 300
+                        : step >= 16                    ? 1e-3
+                                                        : 1;
+    tally_sync_result kind = h->method->kind;
+    uint64_t *hash = &h->hashes[l->comm->rank];
+
+    l->has_earlier = step == 8 && pass > 0;
+    l->is_unused[3] = step == 2 || (step == 4 && l->comm->rank == 0);
+    loop_fill(l, (uint64_t)(3 * step + pass), size);
+    if (step == 6 && l->comm->rank == 0) loop_set(l, 4, 100, INFINITY);
+    TALLY_TRY(loop_upload(l));
+    if (l->has_earlier) tally_sync_accumulate(l->sync);
+    if (step % 2 == 1) {
+        TALLY_TRY(loop_send(l, rate, 2, (size_t[]){4, 1}));
+        TALLY_TRY(loop_send(l, rate, 2, (size_t[]){5, 3}));
+    }
+    if (step == 6) kind = TALLY_SYNC_OVERFLOW;
+    if (step == 7) kind = TALLY_SYNC_REPEAT;
+    if (step % 10 == 0) {
+        TALLY_TRY(loop_reduce(l, rate));
+    } else {
+        TALLY_TRY(loop_summarize(l));
+        *hash += (uint64_t)tally_sync_is_table(l->sync, step % 2 ? 0 : 4);
+        TALLY_TRY(
+            tally_sync_complete(l->sync, rate, l->summary, kind, step == 3 ? 0.5 : 1));
+    }
+    TALLY_TRY(loop_download(l));
+    cr_expect(isnan(loop_get(l, 4, 7)) == (step == 6), "step %d", step);
+    *hash = XXH3_64bits_withSeed(l->here, l->bytes, *hash);
+    return TALLY_OK;
+}
+
+static tally_status reopen(loop *l, mock_record *record)
+{
+    TALLY_SCOPED void *state = NULL;
+    size_t bytes;
+
+    TALLY_TRY(tally_sync_save(l->sync, &state, &bytes));
+    loop_close(l);
+    TALLY_TRY(loop_open(l, l->comm, l->model, record ? mock_open(record) : NULL));
+    return tally_sync_restore(l->sync, state, bytes);
+}
+
+static tally_status take_steps(loop *l, history *h)
+{
+    const int rank = l->comm->rank;
+    TALLY_SCOPED void *state = NULL;
+    size_t bytes;
+
+    for (int step = 0; step < h->steps; step++) {
+        if (step == RESTORE_STEP)
+            TALLY_TRY(reopen(l, l->device ? &h->records[rank] : NULL));
+        l->is_on_device = is_on_mock(h->placement, rank, step);
+        for (int pass = 0; pass < (step == 8 || step == 12 || step == 13 ? 2 : 1);
+             pass++)
+            TALLY_TRY(take_pass(l, h, step, pass));
+        tally_sync_optimizer_step(l->sync);
+    }
+    cr_expect(l->sync->on_device.method == h->method->expected, "%s", h->method->value);
+    TALLY_TRY(tally_sync_save(l->sync, &state, &bytes));
+    h->hashes[rank] = XXH3_64bits_withSeed(state, bytes, h->hashes[rank]);
+    return TALLY_OK;
+}
+
+static tally_status run_history(tally_comm *c, void *context)
+{
+    history *h = context;
+    const loop_model model = mixed_model(h->method->option, h->method->value);
+    loop l;
+    tally_status status =
+        loop_open(&l, c, &model,
+                  h->placement == ON_HOST ? NULL : mock_open(&h->records[c->rank]));
+
+    if (!status) status = take_steps(&l, h);
+    if (status && l.device) status = device_finish(l.device, status);
+    loop_close(&l);
+    return status;
+}
+
+Test(device_sync, host_mock_and_mixed_ranks_give_equal_bits_also_after_a_restore)
+{
+    for (const method *m = methods; m < methods + METHODS; m++) {
+        history host = {m, ON_HOST, STEPS};
+
+        expect_ok(tally_launch(m->comm, run_history, &host));
+        for (placement p = ON_MOCK; p < PLACEMENTS; p++) {
+            history other = {m, p, STEPS};
+
+            expect_ok(tally_launch(m->comm, run_history, &other));
+            cr_expect(other.records[0].copied > 0);
+            cr_expect(memcmp(host.hashes, other.hashes, sizeof host.hashes) == 0,
+                      "%s on %s, placement %d", m->value, m->comm, (int)p);
+        }
+    }
+}
+
+/* One method of each kind.  The long form gets as far as a switch between two passes, and a restore. */
+Test(device_failures, each_call_that_fails_ends_the_job_with_its_message)
+{
+    static const size_t chosen[] = {0, 5, 11};
+    const int steps = getenv("TALLY_TEST_FULL") ? RESTORE_STEP + 1 : 3;
+
+    for (size_t k = 0; k < sizeof chosen / sizeof *chosen; k++) {
+        const method *m = &methods[chosen[k]];
+        history whole = {m, MIXED_RANKS, steps};
+
+        expect_ok(tally_launch(m->comm, run_history, &whole));
+        for (size_t call = 1; call <= whole.records[0].calls; call++) {
+            history h = {m, MIXED_RANKS, whole.steps, .records[0].fails_at = call};
+
+            cr_assert(tally_launch(m->comm, run_history, &h) == TALLY_UNSUPPORTED,
+                      "%s, call %zu: %s", m->value, call, tally_error_sentence());
+            cr_assert(strstr(tally_error_sentence(), "of the mock fails") ||
+                          strstr(tally_error_sentence(), "has failed: close it"),
+                      "%s", tally_error_sentence());
+        }
+    }
+}
+
+/* ---- against begin and finish, which use neither the tensors' types nor the kernels of scaled signs ---- */
+
+static tally_status compare_step(loop *ours, loop *judge, int step)
+{
+    const double rate = 0.3 / (step + 1);
+    tally_real *flat;
+
+    loop_fill(ours, (uint64_t)step, 1);
+    TALLY_TRY(tally_sync_begin(judge->sync, rate, &flat));
+    for (size_t t = 0; t < LOOP_TENSORS; t++)
+        for (size_t i = 0; i < loop_count(ours, t); i++)
+            *flat++ = (tally_real)ours->weights[t] * (tally_real)loop_get(ours, t, i);
+    TALLY_TRY(tally_sync_finish(judge->sync, &flat));
+    TALLY_TRY(loop_upload(ours));
+    TALLY_TRY(loop_reduce(ours, rate));
+    TALLY_TRY(loop_download(ours));
+    for (size_t t = 0; t < LOOP_TENSORS; t++)
+        for (size_t i = 0; i < loop_count(ours, t); i++) {
+            loop_set(judge, t, i, *flat++);
+            if (loop_get(ours, t, i) != loop_get(judge, t, i))
+                return TALLY_FAIL(
+                    MISMATCH, "%s, step %d: value %zu of tensor %zu is %g, expected %g",
+                    ours->model->options[1], step, i, t, loop_get(ours, t, i),
+                    loop_get(judge, t, i));
+        }
+    return TALLY_OK;
+}
+
+static tally_status compare_with_flat_vector(tally_comm *c, void *context)
+{
+    const method *m = context;
+    loop_model model = mixed_model(m->option, m->value);
+    mock_record record = {0};
+    loop ours, judge;
+
+    model.options[3] = "64"; /* a message has several units */
+    model.shapes[3][0] = 601;
+    TALLY_TRY(loop_open(&ours, c, &model, mock_open(&record)));
+    TALLY_TRY(loop_open(&judge, c, &model, NULL));
+    for (int step = 0; step < 4; step++)
+        TALLY_TRY(compare_step(&ours, &judge, step));
+    loop_close(&judge);
+    loop_close(&ours);
+    return TALLY_OK;
+}
+
+Test(device_sync, results_are_those_of_the_exchange_on_a_flat_vector)
+{
+    for (const method *m = methods; m < methods + METHODS; m++)
+        expect_ok(tally_launch(m->comm, compare_with_flat_vector, (void *)m));
+}
+
+/* ---- traffic and memory ---- */
+
+static tally_status count_bytes(tally_comm *c, void *)
+{
+    const loop_model model = {
+        .options = {"strategy",  "vote",   "bucket",   "256"   },
+        .shapes = { {200, 784}, {1, 200}, {400, 200}, {1, 400}, {300, 400}, {1, 300}}
+    };
+    mock_record record = {0};
+    loop l;
+
+    TALLY_TRY(loop_open(&l, c, &model, mock_open(&record)));
+    const double weights = (double)tally_sync_layout(l.sync)->length;
+
+    loop_fill(&l, 0, 1);
+    for (int step = 0; step < 3; step++) {
+        TALLY_TRY(loop_upload(&l));
+        record.copied = 0;
+        if (step > 0) TALLY_TRY(loop_send(&l, 0, 3, (size_t[]){5, 4, 3}));
+        TALLY_TRY(loop_summarize(&l));
+        TALLY_TRY(
+            tally_sync_complete(l.sync, 0, l.summary, TALLY_SYNC_SCALED_SIGNS, 1));
+        tally_sync_optimizer_step(l.sync);
+        cr_expect(step == 0 || (double)record.copied <= 0.4 * weights, "%zu",
+                  record.copied);
+    }
+    const double held = (double)(record.most_held - 2 * l.bytes);
+
+    cr_expect(held <= 4.5 * weights, "%g", held);
+    if (c->rank == 0)
+        printf("bytes per weight: %.3f copied in a step, %.3f held on the device\n",
+               (double)record.copied / weights, held / weights);
+    loop_close(&l);
+    return TALLY_OK;
+}
+
+Test(device_sync, the_vote_copies_only_bits_and_holds_little_beside_its_residual)
+{
+    expect_ok(tally_launch("sim:ranks=2", count_bytes, NULL));
+}
+
+/* ---- mistakes of a program ---- */
+
+static tally_status make_mistakes(tally_comm *c, void *)
+{
+    const loop_model model = mixed_model("strategy", "vote");
+    mock_record record = {0};
+    loop l;
+
+    for (int mistake = 0; mistake < 3; mistake++) {
+        TALLY_TRY(loop_open(&l, c, &model, mock_open(&record)));
+        loop_fill(&l, 0, 1);
+        TALLY_TRY(loop_upload(&l));
+        TALLY_TRY(loop_reduce(&l, 0));
+        void *tensors[LOOP_TENSORS] = {mistake == 0 ? l.here : l.there + 1};
+
+        if (mistake == 2) TALLY_TRY(loop_send(&l, 0, 1, (size_t[]){5}));
+        l.is_on_device = false;
+        expect_fail(mistake == 2
+                        ? loop_summarize(&l)
+                        : tally_sync_reduce_cuda(l.sync, 0, tensors, l.weights, NULL),
+                    OPTION,
+                    mistake == 0   ? "is not in the memory"
+                    : mistake == 1 ? "is not a multiple of 4"
+                                   : "on the mock and on the CPU");
+        expect_fail(loop_reduce(&l, 0), OPTION, "has failed: close it");
+        expect_fail(tally_sync_set_type(l.sync, LOOP_TENSORS, 0), OPTION,
+                    "no tensor 6");
+        loop_close(&l);
+    }
+    return TALLY_OK;
+}
+
+Test(device_sync, wrong_addresses_are_refused)
+{
+    expect_ok(tally_launch("self", make_mistakes, NULL));
+}
