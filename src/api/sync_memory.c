@@ -17,11 +17,6 @@ typedef struct call {
     void *stream;
 } call;
 
-static const size_t type_bytes[] = {[DEVICE_FLOAT32] = 4,
-                                    [DEVICE_FLOAT64] = 8,
-                                    [DEVICE_BFLOAT16] = 2,
-                                    [DEVICE_FLOAT16] = 2};
-
 static_assert((int)TALLY_SYNC_FLOAT32 == DEVICE_FLOAT32 &&
               (int)TALLY_SYNC_FLOAT64 == DEVICE_FLOAT64 &&
               (int)TALLY_SYNC_BFLOAT16 == DEVICE_BFLOAT16 &&
@@ -35,7 +30,7 @@ tally_status tally_sync_set_type(tally_sync *s, size_t i, tally_sync_type type)
     if (i >= s->layout.count)
         return TALLY_FAIL(OPTION, "there is no tensor %zu: only %zu were declared", i,
                           s->layout.count);
-    if ((size_t)type >= sizeof type_bytes / sizeof *type_bytes)
+    if ((unsigned)type > TALLY_SYNC_FLOAT16)
         return TALLY_FAIL(OPTION, "the type of %s is %d, expected a tally_sync_type",
                           s->layout.tensors[i].name, (int)type);
     s->types[i] = (device_type)type;
@@ -96,9 +91,9 @@ static tally_status open_accelerator(tally_sync *s, const void *at)
 
 static tally_status check_address(const tally_sync *s, device_type type, const void *at)
 {
-    if (at && (uintptr_t)at % type_bytes[type] != 0)
+    if (at && (uintptr_t)at % device_type_bytes(type) != 0)
         return TALLY_FAIL(OPTION, "the address %p is not a multiple of %zu", at,
-                          type_bytes[type]);
+                          device_type_bytes(type));
     return at ? s->device->ops->check_address(s->device, at) : TALLY_OK;
 }
 

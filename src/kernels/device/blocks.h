@@ -60,7 +60,7 @@ INLINE uint64_t word_bits(const tally_lanes_mask held[WORD_VECTORS])
 INLINE void pack_block(const tally_real *own, size_t count, uint64_t *bits,
                        uint64_t *mask)
 {
-    UNROLLED
+    WORDS_UNROLLED
     for (size_t w = 0; w < BLOCK_WORDS; w++) {
         tally_lanes_mask negative[WORD_VECTORS], positive[WORD_VECTORS];
 

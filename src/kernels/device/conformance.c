@@ -68,9 +68,7 @@ static float draw(generator *g)
 /* Returns the address of its second value. */
 static void *second(double *values, device_type type)
 {
-    return (char *)values + (type == DEVICE_FLOAT64   ? sizeof(double)
-                             : type == DEVICE_FLOAT32 ? sizeof(float)
-                                                      : sizeof(uint16_t));
+    return (char *)values + device_type_bytes(type);
 }
 
 static void set_value(double *values, device_type type, size_t i, float x)

@@ -29,6 +29,11 @@ typedef enum device_type {
 #endif
 } device_type;
 
+static inline size_t device_type_bytes(device_type type)
+{
+    return type == DEVICE_FLOAT32 ? 4 : type == DEVICE_FLOAT64 ? 8 : 2;
+}
+
 /* A tensor in a program's memory, aligned to its type.  It stands for the values
  * factor values - factor earlier, and a result r is stored as factor r + earlier. */
 typedef struct device_tensor {

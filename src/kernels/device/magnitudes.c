@@ -8,7 +8,7 @@
 INLINE void add_magnitudes(const tally_real *own, size_t count, bool squares,
                            tally_lanes sums[WORD_VECTORS])
 {
-    UNROLLED
+    WORDS_UNROLLED
     for (size_t w = 0; w < BLOCK_WORDS; w++) {
         if (w * WORD >= count) break;
         UNROLLED

@@ -18,21 +18,31 @@ INLINE tally_real next_scale(const sign_feedback_arguments *f, tally_real scale,
     return next > MIN_SCALE ? next : MIN_SCALE;
 }
 
-/* Of the word that begins at value `at` of a block.  Zeroes the values that count as zero. */
-INLINE tally_real sum_usable(tally_real *v, size_t at)
+/* Of the word that begins at value `at` of a block. */
+INLINE tally_real sum_magnitudes(const tally_real *v, size_t at)
 {
     tally_lanes magnitudes[WORD_VECTORS];
 
     UNROLLED
-    for (size_t k = 0; k < WORD_VECTORS; k++) {
-        const tally_lanes x = lanes_get(v, at + k * TALLY_LANES);
-        const tally_lanes usable =
-            tally_lanes_choose(lanes_magnitude(x) < MAX_VALUE, x, repeat(0));
-
-        lanes_put(usable, v, at + k * TALLY_LANES);
-        magnitudes[k] = lanes_magnitude(usable);
-    }
+    for (size_t k = 0; k < WORD_VECTORS; k++)
+        magnitudes[k] = lanes_magnitude(lanes_get(v, at + k * TALLY_LANES));
     return sum_word(magnitudes);
+}
+
+/* The same, after it has zeroed the values that count as zero. */
+INLINE tally_real sum_usable(tally_real *v, size_t at)
+{
+    const tally_real sum = sum_magnitudes(v, at);
+
+    if (sum < MAX_VALUE) return sum;
+    UNROLLED
+    for (size_t k = 0; k < WORD; k += TALLY_LANES) {
+        const tally_lanes x = lanes_get(v, at + k);
+
+        lanes_put(tally_lanes_choose(lanes_magnitude(x) < MAX_VALUE, x, repeat(0)), v,
+                  at + k);
+    }
+    return sum_magnitudes(v, at);
 }
 
 /* Updates the residual, and returns a value with the sign of the vote. */
@@ -54,29 +64,33 @@ INLINE void vote_on_block(const sign_feedback_arguments *f, size_t first, size_t
 {
     tally_real *residual = f->residual + first, scales[BLOCK_WORDS];
     const size_t word = first / WORD;
+    const bool copies = LOADS_AHEAD || count < BLOCK;
     OWN_BLOCK(e);
 
-    if (count < BLOCK) clear_block(e);
-    EACH_OWN (k, i, 0, count)
-        e[k] = residual[i];
-    UNROLLED
+    if (copies) {
+        clear_block(e);
+        EACH_OWN (k, i, 0, count)
+            e[k] = residual[i];
+    }
+    WORDS_UNROLLED
     for (size_t w = 0; w < BLOCK_WORDS; w++)
         scales[w] = w * WORD < count ? f->scale[word + w] : 0;
-    UNROLLED
+    WORDS_UNROLLED
     for (size_t w = 0; w < BLOCK_WORDS; w++)
         if (w * WORD < count)
             scales[w] = next_scale(f, scales[w],
                                    sum_usable(v, w * WORD) /
                                        (tally_real)least(count - w * WORD, WORD));
-    UNROLLED
+    WORDS_UNROLLED
     for (size_t w = 0; w < BLOCK_WORDS; w++) {
         tally_lanes_mask negative[WORD_VECTORS], nonzero[WORD_VECTORS];
 
         if (w * WORD >= count) break;
+        prefetch_ahead(residual + w * WORD, WORD * sizeof *residual);
         UNROLLED
         for (size_t k = 0; k < WORD_VECTORS; k++) {
             const size_t at = w * WORD + k * TALLY_LANES;
-            tally_lanes rest = lanes_get(e, at);
+            tally_lanes rest = lanes_get(copies ? e : residual, at);
             const tally_lanes vote = cast_votes(f, lanes_get(v, at), scales[w], &rest);
 
             negative[k] = vote < 0;

@@ -14,6 +14,20 @@ enum { THREADS = 1, THREAD = 0 };
 #define EACH_OWN(k, i, from, to)                                                       \
     for ([[maybe_unused]] size_t k = (from), i = k; k < (to); k++, i++)
 
+/* Before a loop over the words of a block.  Unrolled, it would not fit into the cache of decoded instructions. */
+#define WORDS_UNROLLED _Pragma("GCC unroll 1")
+
+/* Whether a block should be loaded at once, before its values are used. */
+static const bool LOADS_AHEAD = false;
+
+/* Requests the bytes that lie a page after these, which need not exist.  A hardware prefetcher stops at
+ * the end of a page, and idles while a kernel works on a block in the cache. */
+INLINE void prefetch_ahead(const void *at, size_t bytes)
+{
+    for (size_t line = 0; line < bytes; line += 64)
+        __builtin_prefetch((const void *)((uintptr_t)at + 4096 + line), 0, 2);
+}
+
 /* Makes the threads' earlier writes to memory visible to each other. */
 INLINE void lanes_synchronize() {}
 

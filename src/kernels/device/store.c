@@ -6,7 +6,7 @@
 INLINE void expand_block(const uint64_t *bits, const uint64_t *mask, size_t count,
                          tally_real *own)
 {
-    UNROLLED
+    WORDS_UNROLLED
     for (size_t w = 0; w < BLOCK_WORDS; w++) {
         const bool exists = w * WORD < count;
         const uint64_t minus = exists ? bits[w] : 0;

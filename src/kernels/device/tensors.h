@@ -85,7 +85,9 @@ INLINE bool is_plain_block(device_tensors list, size_t first, size_t count)
 INLINE overlap plain_block(const device_tensor *t, size_t first)
 {
     const overlap o = {*t, first - t->span.first, 0, BLOCK};
+    const size_t bytes = device_type_bytes(t->type);
 
+    prefetch_ahead((const char *)t->values + o.offset * bytes, BLOCK * bytes);
     return o;
 }
 

@@ -56,6 +56,9 @@ enum { TALLY_LANES = 32, TALLY_SIGN_VALUES = 32, TALLY_SIGN_VECTORS = 1, THREADS
 #define THREAD    (threadIdx.x % THREADS)
 #define WARP_MASK 0xffffffffU
 
+#define WORDS_UNROLLED UNROLLED
+#define LOADS_AHEAD    true
+
 /* The loop has a constant length, so that `own` stays in registers. */
 // NOLINTBEGIN(bugprone-macro-parentheses)
 #define EACH_OWN(k, i, from, to)                                                       \
@@ -105,6 +108,8 @@ INLINE uint64_t tally_sign_bits(const tally_lanes_mask held[TALLY_SIGN_VECTORS])
 {
     return __ballot_sync(WARP_MASK, held[0]);
 }
+
+INLINE void prefetch_ahead(const void *, size_t) {}
 
 INLINE void lanes_synchronize()
 {
