@@ -103,8 +103,7 @@ TALLY_API tally_status tally_sync_reduce(tally_sync *s, double rate,
  * scale     multiplies the results, unless they are signs
  *
  * send and summarize are local, but the first step must not use send.  summarize takes all
- * tensors.  Both borrow the memory of the tensors, and of `earlier`, until complete returns.  All
- * ranks pass the same `kind`. */
+ * tensors, and borrows their memory until complete returns.  All ranks pass the same `kind`. */
 typedef enum tally_sync_result {
     TALLY_SYNC_MEAN,
     TALLY_SYNC_SIGNS,        /* numbers are scaled to the size of signs */

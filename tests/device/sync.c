@@ -7,6 +7,7 @@
 #include "support/expect.h"
 
 #include <math.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
@@ -95,7 +96,7 @@ static tally_status take_pass(loop *l, history *h, int step, int pass)
 
     l->has_earlier = step == 8 && pass > 0;
     l->is_unused[3] = step == 2 || (step == 4 && l->comm->rank == 0);
-    loop_fill(l, (uint64_t)(3 * step + pass), size);
+    loop_fill(l, 3 * (uint64_t)step + (uint64_t)pass, size);
     if (step == 6 && l->comm->rank == 0) loop_set(l, 4, 100, INFINITY);
     TALLY_TRY(loop_upload(l));
     if (l->has_earlier) tally_sync_accumulate(l->sync);
@@ -256,6 +257,55 @@ Test(device_sync, results_are_those_of_the_exchange_on_a_flat_vector)
 {
     for (const method *m = methods; m < methods + METHODS; m++)
         expect_ok(tally_launch(m->comm, compare_with_flat_vector, (void *)m));
+}
+
+/* ---- what send has read ---- */
+
+/* With `overwrites`, the tensors change as soon as they are sent. */
+static tally_status send_one_by_one(loop *l, bool overwrites)
+{
+    static const size_t order[] = {1, 4, 0, 5, 3};
+
+    for (uint64_t step = 0; step < 3; step++) {
+        for (size_t k = 0; k < sizeof order / sizeof *order; k++) {
+            loop_fill(l, step, 1);
+            for (size_t sent = 0; overwrites && step > 0 && sent < k; sent++)
+                for (size_t i = 0; i < loop_count(l, order[sent]); i++)
+                    loop_set(l, order[sent], i, 7);
+            TALLY_TRY(loop_upload(l));
+            if (step > 0) TALLY_TRY(loop_send(l, 0, 1, &order[k]));
+        }
+        TALLY_TRY(loop_summarize(l));
+        TALLY_TRY(tally_sync_complete(l->sync, 0, l->summary, TALLY_SYNC_MEAN, 1));
+        TALLY_TRY(loop_download(l));
+    }
+    return TALLY_OK;
+}
+
+static tally_status compare_with_overwritten(tally_comm *c, void *context)
+{
+    const method *m = context;
+    const loop_model model = mixed_model(m->option, m->value);
+    mock_record record = {0};
+    loop kept, changed;
+
+    TALLY_TRY(loop_open(&kept, c, &model, NULL));
+    TALLY_TRY(loop_open(&changed, c, &model, mock_open(&record)));
+    TALLY_TRY(send_one_by_one(&kept, false));
+    TALLY_TRY(send_one_by_one(&changed, true));
+    cr_expect(memcmp(kept.here, changed.here, kept.bytes) == 0, "%s", m->value);
+    loop_close(&changed);
+    loop_close(&kept);
+    return TALLY_OK;
+}
+
+Test(device_sync, a_program_may_reuse_a_tensor_that_it_has_sent)
+{
+    static const size_t chosen[] = {0, 5, 9};
+
+    for (size_t k = 0; k < sizeof chosen / sizeof *chosen; k++)
+        expect_ok(tally_launch(methods[chosen[k]].comm, compare_with_overwritten,
+                               (void *)&methods[chosen[k]]));
 }
 
 /* ---- traffic and memory ---- */

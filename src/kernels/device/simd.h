@@ -11,8 +11,10 @@
 enum { THREADS = 1, THREAD = 0 };
 
 /* For this thread's values i in [from, to) of a block, which are own[k]. */
+// NOLINTBEGIN(bugprone-macro-parentheses): it declares k and i
 #define EACH_OWN(k, i, from, to)                                                       \
     for ([[maybe_unused]] size_t k = (from), i = k; k < (to); k++, i++)
+// NOLINTEND(bugprone-macro-parentheses)
 
 /* Before a loop over the words of a block.  Unrolled, it would not fit into the cache of decoded instructions. */
 #define WORDS_UNROLLED _Pragma("GCC unroll 1")

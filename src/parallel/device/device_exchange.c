@@ -82,7 +82,7 @@ static tally_status take_added(device_exchange *e)
     TALLY_TRY(device_mirror_upload(&e->tensors, e->first_added * sizeof *run.at,
                                    run.count * sizeof *run.at));
     e->first_added = e->end_added = 0;
-    return e->method->take && span.count ? e->method->take(e, run, span) : TALLY_OK;
+    return span.count ? e->method->take(e, run, span) : TALLY_OK;
 }
 
 tally_status device_exchange_add(device_exchange *e, size_t i, device_tensor tensor)
@@ -112,14 +112,13 @@ tally_status device_exchange_send(device_exchange *e, size_t first_tensor)
 
     TALLY_TRY(take_added(e));
     if (first_tensor == layout->count) return TALLY_OK;
-    const device_tensors tensors = table_of(e, first_tensor, layout->count);
     const size_t ready = layout->tensors[first_tensor].span.first;
 
     for (size_t k = e->gradient->unsent; k-- > 0 && plan[k].first >= ready;) {
         const bool is_last = k == 0 || plan[k - 1].first < ready;
 
         if (is_last || device_exchange_unsent(e, k).count >= batch_values(e))
-            TALLY_TRY(e->method->start(e, tensors, k));
+            TALLY_TRY(e->method->start(e, k));
     }
     return TALLY_OK;
 }

@@ -32,10 +32,10 @@ typedef struct device_method {
         has_kernels; /* its private state is on the device, and it needs no vector on the host */
     size_t inner_bytes;
     tally_status (*open)(device_exchange *e);
-    /* Optional: reads the tensors of a span that were added. */
+    /* Reads the tensors of a span, for the last time before their results are stored. */
     tally_status (*take)(device_exchange *e, device_tensors tensors, tally_span span);
     /* Starts the buckets [first, e->gradient->unsent), last first. */
-    tally_status (*start)(device_exchange *e, device_tensors tensors, size_t first);
+    tally_status (*start)(device_exchange *e, size_t first);
     /* Waits for all buckets, and sets e->result. */
     tally_status (*finish)(device_exchange *e);
 } device_method;
@@ -68,7 +68,7 @@ void device_exchange_close(device_exchange *e);
 /* As gradient_sync_begin.  Without e->method->has_kernels, gradient->buffer must exist. */
 tally_status device_exchange_begin(device_exchange *e, uint64_t round, double rate);
 
-/* The tensor's memory is read at the latest when its last bucket starts. */
+/* The tensor's memory is read at the latest by the wait that follows the next send. */
 tally_status device_exchange_add(device_exchange *e, size_t i, device_tensor tensor);
 
 /* Whether so much was added that it should be sent before more is. */

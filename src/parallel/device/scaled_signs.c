@@ -211,7 +211,7 @@ static tally_status decode(device_exchange *e, const message_list *list, size_t 
 
 /* ---- the messages ---- */
 
-static tally_status start(device_exchange *e, device_tensors, size_t first)
+static tally_status start(device_exchange *e, size_t first)
 {
     gradient_sync *g = e->gradient;
     const tally_exchange *x = g->exchange;

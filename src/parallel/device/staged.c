@@ -39,7 +39,7 @@ static tally_status take(device_exchange *e, device_tensors tensors, tally_span 
     return TALLY_OK;
 }
 
-static tally_status start(device_exchange *e, device_tensors, size_t first)
+static tally_status start(device_exchange *e, size_t first)
 {
     TALLY_TRY(device_wait(e->device));
     return gradient_sync_ready(e->gradient, e->gradient->exchange->plan[first].first);

@@ -54,7 +54,6 @@ class SegmentExchange(Exchange):
         self._places = np.full(len(shapes) + 1, -1, np.intp)  # the library ignores an index that is out of range
         self._places[self.members] = range(len(self.members))
         self._types = bytes([TYPES[REAL_DTYPE]] * len(self._places))  # as the library knows them
-        self._inputs: Inputs | None = None  # the library borrows the arrays of summarize
         self._allocator = _cuda.Allocator()  # the communicator keeps this object until it is closed
         LIBRARY.tally_sync_allocator(self.handle, *self._allocator.callbacks, None)
 
@@ -79,7 +78,6 @@ class SegmentExchange(Exchange):
 
     def summarize(self, inputs: Inputs, summary: np.ndarray) -> None:
         """Takes the gradients of all members, and writes this rank's summary."""
-        self._inputs = inputs
         self._call(LIBRARY.tally_sync_summarize, LIBRARY.tally_sync_summarize_cuda, *inputs.pointers(), summary.ctypes.data)
 
     def is_table(self, i: int) -> int:
