@@ -175,7 +175,7 @@ TALLY_API void tally_sync_allocator(tally_sync *s,
 /* Before complete: 1 if two thirds of the rows of tensor i have next to no gradient, as in an
  * embedding table, which a vote learns badly; -1 if not; 0 if it has no gradient, or after a
  * failure, which complete then returns.  Local. */
-TALLY_API int tally_sync_is_table(tally_sync *s, size_t i);
+TALLY_API int tally_sync_is_table(const tally_sync *s, size_t i);
 
 /* Reports that the weights were updated, on all ranks or on none.  Each tally_sync_reduce between
  * two updates then has its own error feedback, so a discarded result affects no other.  Local. */

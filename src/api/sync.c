@@ -136,6 +136,7 @@ static tally_status open_arrays(tally_sync *s)
     s->summary = tally_arena_allocate(arena, 2 + 4 * n, sizeof *s->summary);
     s->types = tally_arena_allocate(arena, n, sizeof *s->types);
     s->work.indices = tally_arena_allocate(arena, n, sizeof *s->work.indices);
+    s->work.places = tally_arena_allocate(arena, n, sizeof *s->work.places);
     s->work.tensors = tally_arena_allocate(arena, n, sizeof *s->work.tensors);
     s->work.sums = tally_arena_allocate(arena, n, sizeof *s->work.sums);
     s->work.spans = tally_arena_allocate(arena, n, sizeof *s->work.spans);
@@ -323,8 +324,19 @@ static void enter_step(tally_sync *s, double began)
     s->in_step = true;
 }
 
+/* Precedes begin, ready and finish. */
+static tally_status check_flat_step(tally_sync *s)
+{
+    TALLY_TRY(sync_guard(s, TALLY_OK));
+    if (!s->is_on_device) return TALLY_OK;
+    return TALLY_FAIL(
+        OPTION,
+        "this step began with tally_sync_send: end it with tally_sync_summarize and tally_sync_complete");
+}
+
 tally_status tally_sync_begin(tally_sync *s, double rate, tally_real **g)
 {
+    TALLY_TRY(check_flat_step(s));
     TALLY_TRY(sync_prepare_step(s));
     TALLY_TRY(sync_guard(s, open_buffer(s)));
     TALLY_TRY(sync_guard(s, device_state_fetch(&s->on_device.state)));
@@ -366,11 +378,11 @@ tally_status tally_sync_ready(tally_sync *s, size_t i)
     const tally_layout *layout = &s->layout;
     double begin = tally_now(s->comm);
 
-    TALLY_TRY(sync_guard(s, TALLY_OK));
+    TALLY_TRY(check_flat_step(s));
     if (i >= layout->count)
         return TALLY_FAIL(OPTION, "there is no tensor %zu: only %zu were declared", i,
                           layout->count);
-    if (!s->in_step || s->is_on_device)
+    if (!s->in_step)
         return TALLY_FAIL(
             OPTION,
             "%s was marked ready outside of a step: call tally_sync_begin first",
@@ -414,8 +426,8 @@ tally_status tally_sync_finish(tally_sync *s, tally_real **agreed)
 {
     double begin = tally_now(s->comm);
 
-    TALLY_TRY(sync_guard(s, TALLY_OK));
-    if (!s->in_step || s->is_on_device)
+    TALLY_TRY(check_flat_step(s));
+    if (!s->in_step)
         return TALLY_FAIL(OPTION,
                           "no step is in progress: call tally_sync_begin first");
     TALLY_TRY(

@@ -22,7 +22,7 @@ typedef struct sync_input {
 
 /* Arrays with an entry for each tensor, which a call may use as it likes. */
 typedef struct sync_workspace {
-    size_t *indices;
+    size_t *indices, *places; /* places[indices[k]] is k */
     device_tensor *tensors;
     double *sums;
     tally_span *spans;

@@ -185,7 +185,7 @@ tally_status sync_send(tally_sync *s, double rate, size_t count)
 
         if (!s->is_exact && !is_ordinary(s->summary[1 + 2 * i])) continue;
         if (!s->in_step) TALLY_TRY(sync_begin_on_device(s, rate));
-        if (!s->ready[i]) TALLY_TRY(add(s, i, false));
+        TALLY_TRY(add(s, i, false));
     }
     if (s->in_step) {
         TALLY_TRY(device_exchange_send(&s->on_device, s->first_ready));

@@ -81,7 +81,10 @@ static tally_status open_accelerator(tally_sync *s, const void *at)
     if (s->accelerator && s->gpu < 0) return TALLY_OK;
     TALLY_TRY(device_find_cuda(at, &gpu));
     if (s->accelerator && (gpu == s->gpu || s->in_step)) return TALLY_OK;
-    if (s->accelerator) TALLY_TRY(move_to(s, &device_host));
+    if (s->accelerator) {
+        s->accelerator->stream = NULL; /* that of the call belongs to the other GPU */
+        TALLY_TRY(move_to(s, &device_host));
+    }
     device_close(s->accelerator);
     s->accelerator = NULL;
     s->gpu = gpu;
@@ -119,22 +122,31 @@ static void *pointer_at(const void *pointers, size_t k)
     return at;
 }
 
+/* Whether tensor i exists, and is neither sent nor among the first `count` of s->work.indices. */
+static bool is_new(const tally_sync *s, size_t i, size_t count)
+{
+    if (i >= s->layout.count || (s->in_step && s->ready[i])) return false;
+    const size_t place = s->work.places[i];
+
+    return place >= count || s->work.indices[place] != i;
+}
+
 /* Fills s->inputs.  *count <- the tensors of a call with indices that were not sent, in s->work.indices. */
 static tally_status take_inputs(tally_sync *s, call c, size_t *count)
 {
     bool is_first = true;
 
     *count = 0;
-    for (size_t k = 0; k < c.count && *count < s->layout.count; k++) {
+    for (size_t k = 0; k < c.count; k++) {
         const size_t i = c.indices ? c.indices[k] : k;
 
-        if (c.indices && (i >= s->layout.count || (s->in_step && s->ready[i])))
-            continue;
+        if (c.indices && !is_new(s, i, *count)) continue;
         const bool is_empty = s->layout.tensors[i].span.count == 0;
         const sync_input in = {is_empty ? NULL : pointer_at(c.values, k),
                                pointer_at(c.earlier, k), c.weights[k], s->types[i]};
 
         s->inputs[i] = in;
+        s->work.places[i] = *count;
         s->work.indices[(*count)++] = i;
         if (!in.values) continue;
         const tally_status status =
@@ -261,8 +273,10 @@ tally_status tally_sync_summarize_cuda(tally_sync *s, void *const *tensors,
         summary);
 }
 
-int tally_sync_is_table(tally_sync *s, size_t i)
+int tally_sync_is_table(const tally_sync *given, size_t i)
 {
+    tally_sync *s =
+        (tally_sync *)(uintptr_t)given; /* for its workspace, and a failure */
     int verdict;
 
     if (!s->is_summarized || s->failure || i >= s->layout.count) return 0;

@@ -90,6 +90,39 @@ Test(cuda_sync, so_does_all_reduce)
     train("allreduce");
 }
 
+Test(cuda_sync, moves_to_another_gpu_between_steps)
+{
+    static tally_real g[LENGTH], result[LENGTH];
+
+    setenv("STAND_IN_CUDA_GPUS", "2", 1);
+    start();
+    tally_sync *s = open_sync("vote"), *on_host = open_sync("vote");
+    cuda_stream streams[2] = {stream};
+    cuda_address gradients[2] = {gradient};
+    cuda_context second;
+
+    cr_assert(cuDevicePrimaryCtxRetain(&second, 1) == CUDA_OK &&
+              cuCtxPushCurrent_v2(second) == CUDA_OK);
+    cr_assert(cuStreamCreate(&streams[1], CUDA_STREAM_NON_BLOCKING) == CUDA_OK);
+    cr_assert(cuMemAlloc_v2(&gradients[1], BYTES) == CUDA_OK);
+    cr_assert(cuCtxPopCurrent_v2(&second) == CUDA_OK);
+    for (int gpu = 0; gpu < 2; gpu++) {
+        for (int i = 0; i < LENGTH; i++)
+            g[i] = (tally_real)sin(i + 2 * gpu);
+        if (gpu == 1) cr_assert(cuCtxPushCurrent_v2(second) == CUDA_OK);
+        cr_assert(cuMemcpyHtoDAsync_v2(gradients[gpu], g, BYTES, streams[gpu]) ==
+                  CUDA_OK);
+        expect_ok(tally_sync_reduce_cuda(
+            s, 0, (void *[]){(void *)(uintptr_t)gradients[gpu]}, &share, streams[gpu]));
+        cr_assert(cuMemcpyDtoH_v2(result, gradients[gpu], BYTES) == CUDA_OK);
+        expect_ok(tally_sync_reduce(on_host, 0, (tally_real *[]){g}, &share));
+        cr_assert(memcmp(result, g, BYTES) == 0, "GPU %d", gpu);
+    }
+    cr_assert(cuMemFree_v2(gradients[1]) == CUDA_OK);
+    tally_sync_close(on_host);
+    finish(s);
+}
+
 typedef struct cache {
     int allocated, released;
     bool is_full;

@@ -201,6 +201,12 @@ def test_methods_without_kernels_give_the_weights_of_the_host():
             expect_weights_of_the_host(interface, options=options)
 
 
+def test_a_gpu_rank_that_holds_back_small_gradients_joins_a_sum_in_shared_memory():
+    with mock.patch.object(_segment, "_MIN_GPU_SEND", 1 << 30):
+        for strategy in "allreduce", "vote":
+            expect_weights_of_the_host(overlapping_wrapper, options={"strategy": strategy})
+
+
 def test_a_run_resumes_on_the_other_device():
     for interface in *RUNNERS, hook, optimizer_wrapper:
         expected = train(create(interface, with_table), on_host)

@@ -102,7 +102,7 @@ static tally_status take_pass(loop *l, history *h, int step, int pass)
     if (l->has_earlier) tally_sync_accumulate(l->sync);
     if (step % 2 == 1) {
         TALLY_TRY(loop_send(l, rate, 2, (size_t[]){4, 1}));
-        TALLY_TRY(loop_send(l, rate, 2, (size_t[]){5, 3}));
+        TALLY_TRY(loop_send(l, rate, 4, (size_t[]){5, 3, 3, 4}));
     }
     if (step == 6) kind = TALLY_SYNC_OVERFLOW;
     if (step == 7) kind = TALLY_SYNC_REPEAT;
@@ -326,7 +326,7 @@ static tally_status count_bytes(tally_comm *c, void *)
     for (int step = 0; step < 3; step++) {
         TALLY_TRY(loop_upload(&l));
         record.copied = 0;
-        if (step > 0) TALLY_TRY(loop_send(&l, 0, 3, (size_t[]){5, 4, 3}));
+        if (step > 0) TALLY_TRY(loop_send(&l, 0, 4, (size_t[]){5, 4, 3, 4}));
         TALLY_TRY(loop_summarize(&l));
         TALLY_TRY(
             tally_sync_complete(l.sync, 0, l.summary, TALLY_SYNC_SCALED_SIGNS, 1));
@@ -365,6 +365,9 @@ static tally_status make_mistakes(tally_comm *c, void *)
         void *tensors[LOOP_TENSORS] = {mistake == 0 ? l.here : l.there + 1};
 
         if (mistake == 2) TALLY_TRY(loop_send(&l, 0, 1, (size_t[]){5}));
+        if (mistake == 2)
+            expect_fail(tally_sync_begin(l.sync, 0, &(tally_real *){NULL}), OPTION,
+                        "began with tally_sync_send");
         l.is_on_device = false;
         expect_fail(mistake == 2
                         ? loop_summarize(&l)

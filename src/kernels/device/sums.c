@@ -7,6 +7,8 @@
 
 #include "base/scalar.h"
 
+#include <assert.h>
+
 enum { SUM_BLOCK = 4096, MIN_CAPACITY = 1024 };
 
 tally_status device_sums_open(device_sums *s, device *d, const tally_layout *layout)
@@ -58,6 +60,7 @@ tally_status device_sum_magnitudes(device_sums *s, device *d, device_tensors ten
         table[k].span.first = blocks * SUM_BLOCK;
         blocks += tally_divide_up(table[k].span.count, SUM_BLOCK);
     }
+    assert(blocks <= s->capacity);
     TALLY_TRY(sum_blocks(s, d,
                          (magnitudes_arguments){.tensors.count = tensors.count,
                                                 .block = SUM_BLOCK,

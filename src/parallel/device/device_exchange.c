@@ -120,7 +120,7 @@ tally_status device_exchange_send(device_exchange *e, size_t first_tensor)
         if (is_last || device_exchange_unsent(e, k).count >= batch_values(e))
             TALLY_TRY(e->method->start(e, k));
     }
-    return TALLY_OK;
+    return e->method->advance ? e->method->advance(e) : TALLY_OK;
 }
 
 /* ---- the result ---- */

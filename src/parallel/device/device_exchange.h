@@ -36,6 +36,8 @@ typedef struct device_method {
     tally_status (*take)(device_exchange *e, device_tensors tensors, tally_span span);
     /* Starts the buckets [first, e->gradient->unsent), last first. */
     tally_status (*start)(device_exchange *e, size_t first);
+    /* Optional: works on the messages that have arrived, without waiting for more. */
+    tally_status (*advance)(device_exchange *e);
     /* Waits for all buckets, and sets e->result. */
     tally_status (*finish)(device_exchange *e);
 } device_method;

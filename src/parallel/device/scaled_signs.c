@@ -8,6 +8,7 @@
  * Besides the residual, the device holds a flat vector and the messages. */
 
 #include "base/scalar.h"
+#include "comm/progress.h"
 #include "kernels/bits/bits.h"
 #include "parallel/device/device_exchange.h"
 #include "parallel/exchange/gather.h"
@@ -197,16 +198,24 @@ static tally_status encode(device_exchange *e, const message_list *list, size_t 
     return device_wait(e->device);
 }
 
-/* The flat vector <- the sum of the host's copies of a list. */
-static tally_status decode(device_exchange *e, const message_list *list, size_t senders)
+/* The flat vector <- the sum of the host's copies of a list, for the buckets [first, end). */
+static tally_status decode(device_exchange *e, const message_list *list, size_t senders,
+                           size_t first, size_t end)
 {
     const signs *s = e->inner;
-    const place size = end_of(e, list);
-    const decode_signs_arguments a = {list->units.there, s->block,  list->bytes.there,
-                                      senders,           size.byte, s->values};
+    const place from = list->places[first], to = list->places[end];
+    const decode_signs_arguments a = {.units = (const signs_unit *)list->units.there +
+                                               from.unit,
+                                      .block = s->block,
+                                      .messages = list->bytes.there,
+                                      .senders = senders,
+                                      .stride = end_of(e, list).byte,
+                                      .values = s->values};
 
-    TALLY_TRY(device_mirror_upload(&list->bytes, 0, senders * size.byte));
-    return device_run(e->device, KERNEL_decode_signs, &a, size.unit);
+    for (size_t r = 0; r < senders; r++)
+        TALLY_TRY(device_mirror_upload(&list->bytes, r * a.stride + from.byte,
+                                       to.byte - from.byte));
+    return device_run(e->device, KERNEL_decode_signs, &a, to.unit - from.unit);
 }
 
 /* ---- the messages ---- */
@@ -248,6 +257,8 @@ static tally_status start_answer(device_exchange *e, size_t k)
         p->most[q] = message_bytes(x, k, q);
     }
     p->back.arrived = NULL;
+    p->back.task.of_some =
+        true; /* its place among the collectives differs between the ranks */
     return tally_alltoall_start(&p->back, &(tally_letters){p->at, p->bytes}, p->most);
 }
 
@@ -291,9 +302,8 @@ static tally_status receive_messages(device_exchange *e, size_t k)
 {
     const tally_exchange *x = e->gradient->exchange;
     const message_list *own = &((const signs *)e->inner)->own;
-    tally_alltoall *up = &state_of(e)->buckets[k].up;
+    const tally_alltoall *up = &state_of(e)->buckets[k].up;
 
-    TALLY_TRY(tally_alltoall_wait(up));
     for (int q = 0; q < peers_of(x)->size; q++) {
         char *copy = (char *)own->bytes.here + (size_t)q * end_of(e, own).byte;
 
@@ -319,23 +329,51 @@ static tally_status receive_answers(device_exchange *e, size_t k)
     return check_scales(e, all, k, all->bytes.here);
 }
 
-/* The answers of all buckets are made together, and by the caller: the progress thread has no device. */
+/* The first bucket from which on all messages have arrived. */
+static size_t first_arrived(const device_exchange *e)
+{
+    const gradient_sync *g = e->gradient;
+    size_t first = g->unfinished;
+    TALLY_SCOPED_PROGRESS(g->exchange->comm);
+
+    while (first > g->unsent && state_of(e)->buckets[first - 1].up.task.done)
+        first--;
+    return first;
+}
+
+/* Sums the messages that have arrived, and answers them.  The caller does it, and not the progress thread,
+ * which has no stream. */
+static tally_status advance(device_exchange *e)
+{
+    const signs *s = e->inner;
+    const size_t first = first_arrived(e), end = e->gradient->unfinished;
+
+    if (first == end) return TALLY_OK;
+    while (e->gradient->unfinished > first)
+        TALLY_TRY(receive_messages(e, --e->gradient->unfinished));
+    TALLY_TRY(
+        decode(e, &s->own, (size_t)peers_of(e->gradient->exchange)->size, first, end));
+    if (state_of(e)->form == ALL) return TALLY_OK;
+    TALLY_TRY(encode(e, &s->own, first, end));
+    for (size_t k = end; k-- > first;)
+        TALLY_TRY(start_answer(e, k));
+    return TALLY_OK;
+}
+
 static tally_status finish(device_exchange *e)
 {
-    const tally_exchange *x = e->gradient->exchange;
+    const gradient_sync *g = e->gradient;
     const signs *s = e->inner;
 
     e->result = (device_result){e->device, s->values};
-    while (e->gradient->unfinished > 0)
-        TALLY_TRY(receive_messages(e, --e->gradient->unfinished));
-    TALLY_TRY(decode(e, &s->own, (size_t)peers_of(x)->size));
+    while (g->unfinished > 0) {
+        TALLY_TRY(tally_alltoall_wait(&state_of(e)->buckets[g->unfinished - 1].up));
+        TALLY_TRY(advance(e));
+    }
     if (state_of(e)->form == ALL) return TALLY_OK;
-    TALLY_TRY(encode(e, &s->own, 0, x->plan_count));
-    for (size_t k = x->plan_count; k-- > 0;)
-        TALLY_TRY(start_answer(e, k));
-    for (size_t k = x->plan_count; k-- > 0;)
+    for (size_t k = g->exchange->plan_count; k-- > 0;)
         TALLY_TRY(receive_answers(e, k));
-    return decode(e, &s->all, 1);
+    return decode(e, &s->all, 1, 0, g->exchange->plan_count);
 }
 
 const device_method device_method_scaled_signs = {.suits = suits,
@@ -344,4 +382,5 @@ const device_method device_method_scaled_signs = {.suits = suits,
                                                   .open = open,
                                                   .take = take,
                                                   .start = start,
+                                                  .advance = advance,
                                                   .finish = finish};

@@ -65,6 +65,7 @@ class Gradients:
         types: Of each, as a ``tally_sync_type``.
         device: The memory of this step, from its first gradient on.
         is_on_gpu: Whether that is the memory of a GPU.
+        may_use_gpu: If not, it is always the host's.
     """
 
     def __init__(self, shapes: Mapping[str, Sequence[int]], parameters: dict[int, torch.Tensor]) -> None:
@@ -73,7 +74,7 @@ class Gradients:
         self.addresses = np.zeros(len(shapes) + 1, np.uintp)
         self.types = np.full(len(shapes) + 1, TYPES[REAL_DTYPE], np.uint8)
         self.device: torch.device | None = None
-        self.is_on_gpu = False
+        self.is_on_gpu, self.may_use_gpu = False, True
         self._stream: Any = None
         self._buckets: dict[tuple[int, ...], Bucket] = {}
         self._copies: dict[int, _Copy] = {}  # by the index of their first gradient
@@ -86,7 +87,8 @@ class Gradients:
         """Chooses the memory at a step's first gradient.  A model on several devices may not fit on one of them."""
         if self.device is None:
             device = gradient.device
-            self.is_on_gpu = _cuda.is_gpu(device) and all(p.device == device for p in self._parameters.copy().values())
+            self.is_on_gpu = (self.may_use_gpu and _cuda.is_gpu(device)
+                              and all(p.device == device for p in self._parameters.copy().values()))
             self.device = device if self.is_on_gpu else _HOST
         self.join_stream()
 

@@ -235,7 +235,7 @@ def DistributedOptimizer(optimizer: torch.optim.Optimizer, model: Any = None, co
         comm: The ranks; by default all.
         passes: With ``overlap``, the number of backward passes per step.
         overlap: Send each gradient as soon as the backward pass has computed it.  This hides slow
-            links, and costs two copies of the gradients.
+            links, and keeps a copy of the gradients on their device.
         named_parameters: Horovod's name for ``model``.
         backward_passes_per_step: Horovod's name for ``passes``.
         op: Horovod's reduction, which must be ``Average``.

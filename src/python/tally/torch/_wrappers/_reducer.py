@@ -272,7 +272,9 @@ class Reducer:
         """Gives all ranks the result of ``ranks`` alone: a vote or a median would count the zeros of the others."""
         with contextlib.closing(self.comm.split(int(self.comm.rank in ranks))) as group:
             if self.comm.rank in ranks:
-                self._complete(self._open_among(trackers, group), trackers, dict.fromkeys(trackers, 1 / len(ranks)), group)
+                segment = self._open_among(trackers, group)
+                segment.avoid_gpu()
+                self._complete(segment, trackers, dict.fromkeys(trackers, 1 / len(ranks)), group)
         for vector in (gradient_of(tracker.parameter) for tracker in trackers):
             self.comm.broadcast(vector.values.numpy(), ranks[0])
             vector.store()
