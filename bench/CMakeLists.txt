@@ -15,9 +15,11 @@ if(TARGET MPI::MPI_C)
   target_link_libraries(bench_idle PRIVATE MPI::MPI_C)
 endif()
 
-add_executable(bench_collectives EXCLUDE_FROM_ALL collectives.c)
-tally_warnings(bench_collectives)
-target_link_libraries(bench_collectives PRIVATE tally_static m)
+foreach(name collectives host_work)
+  add_executable(bench_${name} EXCLUDE_FROM_ALL ${name}.c)
+  tally_warnings(bench_${name})
+  target_link_libraries(bench_${name} PRIVATE tally_static m)
+endforeach()
 
 # `tally` with the functions that these files wrap.
 add_executable(bench_critical_path EXCLUDE_FROM_ALL critical_path.c ../src/cli/main.c)
