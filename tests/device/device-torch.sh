@@ -7,9 +7,7 @@
 . "$(dirname "$0")/../interop/python-lib.sh"
 use_pytorch_2
 use_package
-# PyTorch has loaded a real NVRTC, so the stand-in's takes the name of a later version, which its driver asks for.
-mkdir "$work/nvrtc" && ln -s "$STAND_IN/libnvrtc.so.13" "$work/nvrtc/libnvrtc.so.14"
-export STAND_IN_CUDA_ANY_ADDRESS=1 STAND_IN_CUDA_VERSION=14000 LD_LIBRARY_PATH=$work/nvrtc${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}
+use_stand_in
 cases=$root/tests/device/device_torch.py
 
 # passes RANKS GROUP_SIZE CASE...

@@ -11,6 +11,13 @@ use_pytorch_2() { python=$("$root/tests/python/environment" python) || exit; }
 # use_package: `import tally` finds the package of the sources and the library of the build.
 use_package() { export TALLY_LIBRARY=$LIBRARY PYTHONPATH=$root/src/python; }
 
+# use_stand_in: the CUDA driver in the folder STAND_IN takes CPU tensors for GPU memory.  PyTorch loads a real NVRTC, so
+# the stand-in's takes the name of a later version, which its driver asks for.
+use_stand_in() {
+    mkdir "$work/nvrtc" && ln -s "$STAND_IN/libnvrtc.so.13" "$work/nvrtc/libnvrtc.so.14"
+    export STAND_IN_CUDA_ANY_ADDRESS=1 STAND_IN_CUDA_VERSION=14000 LD_LIBRARY_PATH=$work/nvrtc${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}
+}
+
 # with_full_exit COMMAND...: Python finalizes all objects at exit, as a user's does; see tests/python/startup.py.
 with_full_exit() { TALLY_TEST_QUICK_PYTHON=0 "$@"; }
 
