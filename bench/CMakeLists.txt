@@ -15,10 +15,11 @@ if(TARGET MPI::MPI_C)
   target_link_libraries(bench_idle PRIVATE MPI::MPI_C)
 endif()
 
-foreach(name collectives host_work)
-  add_executable(bench_${name} EXCLUDE_FROM_ALL ${name}.c)
-  tally_warnings(bench_${name})
-  target_link_libraries(bench_${name} PRIVATE tally_static m)
+add_executable(bench_collectives EXCLUDE_FROM_ALL collectives.c)
+add_executable(bench_host_work EXCLUDE_FROM_ALL host_work.c)
+foreach(target bench_collectives bench_host_work)
+  tally_warnings(${target})
+  target_link_libraries(${target} PRIVATE tally_static m)
 endforeach()
 
 # `tally` with the functions that these files wrap.
