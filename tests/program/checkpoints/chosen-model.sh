@@ -50,7 +50,7 @@ check vote "${adam[@]:0:2}" --strategy vote --lr 0.03 --batch-size 4 --comm sim:
 check server "${adam[@]}" --trainer server:servers=2 --comm sim:ranks=4
 check hogwild "${adam[@]}" --optimizer sgd --lr 0.3 --trainer hogwild --comm sim:ranks=3,node=3
 check rows --model mlp:hidden=32,sparse=true "${adam[@]:2}" --trainer row_server --comm sim:ranks=2
-check admm "${adam[@]:0:2}" --strategy pdadmm --comm sim:ranks=2
+check admm "${adam[@]:0:2}" --strategy pdadmm --steps 200 --comm sim:ranks=2
 check local "${adam[@]}" --mix outer:every=3 --comm sim:ranks=2
 check virtual "${adam[@]}" --model file:path=norm.model --ranks 2
 check stages "${adam[@]}" --model file:path=norm.model --pipeline 2 --comm sim:ranks=2
