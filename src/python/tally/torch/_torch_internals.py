@@ -19,7 +19,8 @@ import torch
 
 from tally._library import TallyError
 
-OLDEST_VERSION, TESTED_VERSION = "2.11", "2.16"
+OLDEST_VERSION = "2.11"
+TESTED_VERSION = "2.16"
 
 
 def _release(version: str) -> list[int]:
