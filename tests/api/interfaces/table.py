@@ -23,7 +23,8 @@ from pathlib import Path
 import numpy as np
 
 FEATURES, CLASSES, TRAIN, TEST, RANKS = 16, 200, 6000, 2000, 3
-COMM = f"sim:ranks={RANKS},node={RANKS},alpha_node=0,gap_node=0,beta_node=1e-12"  # only bytes cost time, as in shared memory
+# Only bytes cost time, as in shared memory.  With equal speeds, the rounding of the clock would order simultaneous pushes.
+COMM = f"sim:ranks={RANKS},node={RANKS},alpha_node=0,gap_node=0,beta_node=1e-12,speeds=1x1.001x1.003"
 DATA = {"data": "csv:train=train.csv,test=test.csv,label=class", "threads": 1}
 JOB = {**DATA, "model": "linear", "batch-size": 32, "steps": 100}
 LAYERS = {**DATA, "model": "mlp:hidden=8x8", "steps": 3}  # for the strategies that divide the layers
