@@ -11,7 +11,7 @@ cases=$root/tests/python/backend/feedback.py
 # mpirun's time limit applies to each launch.
 table=test_every_interface_learns_as_exact_gradients_do
 mapfile -t rules < <(sed -n 's/^def \(test_[a-z0-9_]*\).*/\1/p' "$cases" | grep -v "$table")
-for names in "$table" "${rules[*]}"; do
+for names in "$table" "${rules[*]:0:5}" "${rules[*]:5:6}" "${rules[*]:11}"; do
     # shellcheck disable=SC2086 # the names are words
     runner 4 --strategy allreduce --group-size 1 "$cases" "$work" $names &&
         [[ $(grep -c ' passed$' "$work/out") == $(wc -w <<<"$names") ]] || fail "$(tail -n 60 "$work/out")"
