@@ -1,9 +1,9 @@
-/* launcher.c — which mpirun starts the ranks, and what the user and the site have set for it. */
+/* launcher.c — which mpirun starts the ranks. */
 
 #include "cli/launch/launcher.h"
 
+#include "cli/launch/remote/credentials.h"
 #include "comm/transport/mpi/launcher.h"
-#include "comm/transport/mpi/settings.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,6 +21,32 @@ static launcher_kind kind_of(const char *version)
     if (family != TALLY_OPEN_MPI) return LAUNCHER_OTHER;
     return word_matches(version, "*Open?MPI)?[5-9]*") ? LAUNCHER_OPEN_MPI_5
                                                       : LAUNCHER_OPEN_MPI_4;
+}
+
+static bool has_program(const mpi_launcher *l, const char *name)
+{
+    char path[TALLY_PATH_MOST];
+
+    return !tally_path(path, "%s/bin/%s", l->prefix, name) && tally_file_exists(path);
+}
+
+static bool is_script(const char *path)
+{
+    FILE *file = fopen(path, "re");
+    char start[3] = "";
+
+    if (!file) return false;
+    const bool has_interpreter =
+        fgets(start, sizeof start, file) && strcmp(start, "#!") == 0;
+
+    fclose(file);
+    return has_interpreter;
+}
+
+void launcher_add_query(const mpi_launcher *l, command_line *c)
+{
+    credentials_withhold(l, c);
+    command_add(c, "%s", l->command);
 }
 
 tally_status launcher_find(mpi_launcher *l, const launch_request *r)
@@ -47,14 +73,12 @@ tally_status launcher_find(mpi_launcher *l, const launch_request *r)
     TALLY_TRY(tally_path(l->prefix, "%.*s..", (int)(word_basename(path) - path), path));
     /* Called by its absolute path, Open MPI finds the daemon beside it on hosts whose login has
      * not loaded its module. */
-    char sibling[TALLY_PATH_MOST];
-
-    TALLY_TRY(tally_path(sibling, "%s/bin/ompi_info", l->prefix));
     const bool is_module =
-        !word_matches(path, "/usr/bin/* /bin/*") && tally_file_exists(sibling);
+        !word_matches(path, "/usr/bin/* /bin/*") && has_program(l, "ompi_info");
 
     TALLY_TRY(tally_path(l->command, "%s", is_module ? path : name));
-    command_add(&ask, "%s", l->command);
+    l->is_wrapper = is_script(path) && !has_program(l, "hydra_pmi_proxy");
+    launcher_add_query(l, &ask);
     command_add(&ask, "--version");
     TALLY_TRY(command_capture(&ask, version_seconds, &version));
     l->kind = kind_of(version.at);
@@ -69,62 +93,4 @@ bool launcher_is_open_mpi(const mpi_launcher *l)
 bool launcher_is_hydra(const mpi_launcher *l)
 {
     return l->kind == LAUNCHER_HYDRA || l->kind == LAUNCHER_INTEL;
-}
-
-static bool read_below(const char *folder, const char *file, const char *name,
-                       char *value)
-{
-    char path[TALLY_PATH_MOST];
-
-    return folder && !tally_path(path, "%s/%s", folder, file) &&
-           tally_setting_read_files(path, name, value, TALLY_PATH_MOST);
-}
-
-/* Those that a rank would read, and those that only mpirun has. */
-static bool read_files(const mpi_launcher *l, const char *name, char *value)
-{
-    return tally_setting_read_files(request_option(l->request, "am tune"), name, value,
-                                    TALLY_PATH_MOST) ||
-           tally_setting_read(name, value, TALLY_PATH_MOST) ||
-           read_below(getenv("HOME"), ".prte/mca-params.conf", name, value) ||
-           read_below(getenv("HOME"), ".pmix/mca-params.conf", name, value) ||
-           read_below(l->prefix, "etc/openmpi-mca-params.conf", name, value) ||
-           read_below(l->prefix, "etc/prte-mca-params.conf", name, value);
-}
-
-/* The value of an option or a variable, or NULL. */
-static const char *find_given(const mpi_launcher *l, const char *names)
-{
-    char name[96], variable[128];
-
-    for (size_t i = l->request->option_count; i-- > 0;) {
-        const mpirun_option *o = &l->request->options[i];
-
-        if (o->count == 3 && word_is_option(o->words[0], PARAMETER_OPTIONS) &&
-            word_matches(o->value, names))
-            return o->words[2];
-    }
-    for (int used; sscanf(names, "%95s%n", name, &used) == 1; names += used) {
-        snprintf(variable, sizeof variable, "PRTE_MCA_%s", name);
-        if (!getenv(variable)) snprintf(variable, sizeof variable, "OMPI_MCA_%s", name);
-        if (getenv(variable)) return getenv(variable);
-    }
-    return NULL;
-}
-
-bool launcher_parameter(const mpi_launcher *l, const char *names, char *value)
-{
-    const char *given = find_given(l, names);
-    char name[96], unused[TALLY_PATH_MOST];
-
-    if (!value) value = unused;
-    if (given) return !tally_path(value, "%s", given);
-    for (int used; sscanf(names, "%95s%n", name, &used) == 1; names += used)
-        if (read_files(l, name, value)) return true;
-    return false;
-}
-
-bool launcher_parameter_is_given(const mpi_launcher *l, const char *names)
-{
-    return find_given(l, names) != NULL;
 }

@@ -21,13 +21,19 @@ typedef struct mpi_launcher {
     launcher_kind kind;
     char command[TALLY_PATH_MOST];
     char prefix[TALLY_PATH_MOST]; /* of its installation */
+    bool is_wrapper;              /* a script that is no part of an MPI */
 } mpi_launcher;
 
 /* $MPIEXEC, else mpirun, else in a Slurm job srun. */
 tally_status launcher_find(mpi_launcher *l, const launch_request *r);
 
+/* Appends the launcher, for a question such as --version. */
+void launcher_add_query(const mpi_launcher *l, command_line *c);
+
 bool launcher_is_open_mpi(const mpi_launcher *l);
 bool launcher_is_hydra(const mpi_launcher *l); /* MPICH's or Intel's */
+
+/* ---- parameters.c ---- */
 
 /* Whether an option, a variable or a parameter file sets one of these parameters of Open MPI,
  * which blanks separate.  Unless it is NULL, value[TALLY_PATH_MOST] <- its value. */

@@ -389,7 +389,9 @@ static bool is_replaced(const launch_plan *p, const mpirun_option *o)
     if (word_is_option(o->words[0], HOST_OPTIONS)) return p->hosts.needs_list;
     if (word_is_option(o->words[0], HOST_FILE_OPTIONS " default-hostfile"))
         return p->hosts.needs_list && p->hosts.file[0];
-    /* Hydra has no -x, and passes whatever stays in its environment. */
+    /* Hydra and srun pass whatever stays in their environment.  srun's own -x excludes a node. */
+    if (word_is_option(o->words[0], "x") && p->launcher.kind == LAUNCHER_SRUN)
+        return getenv(o->value) != NULL;
     if (word_is_option(o->words[0], "x"))
         return launcher_is_hydra(&p->launcher) && !strchr(o->value, '=');
     if (word_is_option(o->words[0], SHELL_OPTIONS)) return p->uses_proxy;
@@ -401,14 +403,19 @@ static bool is_replaced(const launch_plan *p, const mpirun_option *o)
             word_matches(o->value, SHELL_PARAMETERS " " SHELL_ARGUMENT_PARAMETERS));
 }
 
-/* Hydra sends it to the other hosts even with -genvlist, and filters it there.  Open MPI does if a
- * scheduler starts its daemons. */
-static bool sends_environment(const launch_plan *p)
+/* A wrapper, an option or a scheduler may choose hosts that the plan does not know. */
+static bool stays_on_this_host(const launch_plan *p)
 {
-    if (!p->has_remote || p->launcher.kind == LAUNCHER_OTHER) return false;
-    return !launcher_is_open_mpi(&p->launcher) ||
-           (allocation_has_scheduler() && !p->request->remote_shell &&
-            !p->request->sync);
+    const mpi_launcher *l = &p->launcher;
+
+    if (l->kind == LAUNCHER_NONE) return true;
+    if (p->has_remote || l->is_wrapper) return false;
+    if (!launcher_is_open_mpi(l) && !launcher_is_hydra(l)) return false;
+    if (getenv("COBALT_NODEFILE") || getenv("LOADL_HOSTFILE")) return false;
+    if (request_option(p->request, "app configfile dvm hnp rmk") ||
+        launcher_parameter(l, "orte_default_dash_host prte_default_dash_host", NULL))
+        return false;
+    return !command_has_word(&p->request->program, ":");
 }
 
 tally_status plan_render(const launch_plan *p, command_line *command)
@@ -417,7 +424,7 @@ tally_status plan_render(const launch_plan *p, command_line *command)
     SCOPED_COMMAND options = {0};
     const rendering r = {p, &variables, &options};
 
-    if (sends_environment(p)) credentials_unset(&p->launcher, &variables);
+    if (!stays_on_this_host(p)) credentials_unset(&p->launcher, &variables);
     command_add(&options, "%s", p->launcher.command);
     if (p->ranks) add_count(&r, "-n", p->ranks);
     if (launcher_is_open_mpi(&p->launcher))

@@ -3,6 +3,7 @@
 #include "cli/launch/shell.h"
 
 #include "cli/elastic/roles.h"
+#include "cli/launch/remote/credentials.h"
 #include "cli/launch/remote/proxy.h"
 
 #include <stdlib.h>
@@ -67,7 +68,7 @@ tally_status shell_choose(remote_shell *s, const mpi_launcher *l)
     char buffer[TALLY_PATH_MOST];
     const char *text = find_program(l, buffer);
 
-    *s = (remote_shell){0};
+    *s = (remote_shell){.launcher = l};
     if (text) add_first_alternative(&s->command, text);
     s->is_chosen = s->command.count > 0;
     if (!s->is_chosen) command_add(&s->command, "ssh");
@@ -82,6 +83,7 @@ tally_status shell_choose(remote_shell *s, const mpi_launcher *l)
 void shell_command(const remote_shell *s, const char *host, const char *ssh_options,
                    command_line *c)
 {
+    credentials_withhold(s->launcher, c);
     command_add_all(c, s->command.words, s->command.count);
     if (s->is_ssh && ssh_options) command_add_parsed(c, ssh_options);
     if (s->is_ssh) command_add_split(c, "-T -x -o BatchMode=yes " SSH_OPTIONS);

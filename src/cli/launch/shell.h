@@ -15,9 +15,10 @@
     "-o ConnectTimeout=20 -o RemoteCommand=none -o ExitOnForwardFailure=no"
 
 typedef struct remote_shell {
-    command_line command; /* without the host */
-    bool is_chosen;       /* the user or the site has named the program */
-    bool has_arguments;   /* from mpirun's settings */
+    command_line command;         /* without the host */
+    const mpi_launcher *launcher; /* whose options name credentials; borrowed */
+    bool is_chosen;               /* the user or the site has named the program */
+    bool has_arguments;           /* from mpirun's settings */
     bool is_ssh;
 } remote_shell;
 

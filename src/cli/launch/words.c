@@ -129,6 +129,15 @@ bool program_find(const char *name, char *path)
     return false;
 }
 
+/* The words after env -u NAME ..., for a message. */
+static char *const *skip_env(char *const *words)
+{
+    if (strcmp(*words, "env") != 0) return words;
+    for (words++; strcmp(*words, "-u") == 0;)
+        words += 2;
+    return words;
+}
+
 tally_status command_capture(const command_line *c, double seconds,
                              tally_strbuf *output)
 {
@@ -154,12 +163,14 @@ tally_status command_capture(const command_line *c, double seconds,
     close(process.out);
     child_kill(&process);
     TALLY_TRY(tally_strbuf_status(output));
+    char *const *words = skip_env(c->words);
+
     if (!process.ended)
-        return TALLY_FAIL(OPTION, "%s %s has not ended within %g s", c->words[0],
-                          c->words[1], seconds);
+        return TALLY_FAIL(OPTION, "%s %s has not ended within %g s", words[0], words[1],
+                          seconds);
     if (process.code == 0) return TALLY_OK;
-    return TALLY_FAIL(OPTION, "%s %s failed with code %d: %.*s", c->words[0],
-                      c->words[1], process.code, (int)strcspn(output->at, "\n"),
+    return TALLY_FAIL(OPTION, "%s %s failed with code %d: %.*s", words[0], words[1],
+                      process.code, (int)strcspn(output->at, "\n"),
                       (const char *)output->at);
 }
 

@@ -129,7 +129,7 @@ Test(plan, other_hosts_get_absolute_paths_and_variables_but_no_credentials)
     expect_ok(render(LAUNCHER_OPEN_MPI_4, "--host " A " ls -l"));
     has("-x PATH -x HF_HOME ");
     has("/opt/tally /bin/ls -l");
-    lacks("TOKEN");
+    lacks("-x HF_TOKEN");
     set_file("OMPI_MCA_mca_base_param_files", "mca_base_env_list = SITE=1\n");
     expect_ok(render(LAUNCHER_OPEN_MPI_4, "--host " A " train"));
     has(";HF_HOME;SITE=1");
@@ -371,6 +371,37 @@ Test(plan, a_launcher_that_sends_its_environment_gets_only_named_credentials)
     }
     expect_ok(render(LAUNCHER_OPEN_MPI_4, "--host " A " -x HF_TOKEN train"));
     lacks("-u ");
+}
+
+Test(plan, only_a_launch_that_stays_on_this_host_keeps_credentials)
+{
+    setenv("HF_TOKEN", "made-up", 1);
+    for (launcher_kind k = LAUNCHER_OPEN_MPI_4; k <= LAUNCHER_OTHER; k++) {
+        expect_ok(render(k, "--host " A " train"));
+        has("env -u HF_TOKEN ");
+        expect_ok(render(k, "-n 1 /bin/true : --host " A " /bin/true"));
+        has("env -u HF_TOKEN ");
+        expect_ok(render(k, "-configfile jobs /bin/true"));
+        has("env -u HF_TOKEN ");
+        expect_ok(render(k, "-n 2 train"));
+        (k < LAUNCHER_SRUN ? lacks : has)("-u HF_TOKEN ");
+    }
+}
+
+Test(plan, each_launcher_gets_the_credentials_that_its_options_name)
+{
+    setenv("HF_TOKEN", "made-up", 1);
+    setenv("WANDB_API_KEY", "also-made-up", 1);
+    for (char *const *option = (char *[]){"-x HF_TOKEN train", "-E HF_TOKEN train",
+                                          "--export=PATH,HF_TOKEN train", NULL};
+         *option; option++) {
+        expect_ok(render(LAUNCHER_OTHER, *option));
+        has("-u WANDB_API_KEY ");
+        lacks("-u HF_TOKEN ");
+    }
+    expect_ok(render(LAUNCHER_SRUN, "-x HF_TOKEN -x node7 train"));
+    lacks("HF_TOKEN");
+    has("-x node7");
 }
 
 Test(plan, an_interface_overrides_parameter_files_but_not_variables)

@@ -96,25 +96,41 @@ static bool lists_variable(const char *list, const char *name)
     return false;
 }
 
+/* Each launcher has its own option for that: -x, -genvlist, --export, --env, -E and more. */
 static bool is_requested(const mpi_launcher *l, const char *name)
 {
+    const launch_request *r = l->request;
     char list[TALLY_PATH_MOST];
 
-    return request_sets_variable(l->request, name) ||
-           lists_variable(request_option(l->request, "*envlist"), name) ||
-           (launcher_parameter(l, "mca_base_env_list", list) &&
-            lists_variable(list, name));
+    if (request_option(r, "*envall") ||
+        lists_variable(request_option(r, "export"), "ALL"))
+        return true;
+    for (size_t i = 0; i < r->option_count; i++)
+        if (lists_variable(r->options[i].value, name) &&
+            !word_is_option(r->options[i].words[0], "*excl* *remove* *unset*"))
+            return true;
+    return launcher_parameter(l, "mca_base_env_list", list) &&
+           lists_variable(list, name);
 }
 
 void credentials_unset(const mpi_launcher *l, command_line *c)
 {
     char name[MAX_NAME_BYTES];
 
-    if (request_option(l->request, "export *envall")) return;
     for (char **each = environ; *each; each++) {
         split(*each, name);
         if (!credentials_are_in(*each) || is_requested(l, name)) continue;
         command_add(c, "-u");
         command_add(c, "%s", name);
     }
+}
+
+void credentials_withhold(const mpi_launcher *l, command_line *c)
+{
+    SCOPED_COMMAND options = {0};
+
+    credentials_unset(l, &options);
+    if (options.count) command_add(c, "env");
+    command_add_all(c, options.words, options.count);
+    c->memory.failed |= options.memory.failed;
 }

@@ -51,7 +51,7 @@ static bool launcher_rejects(const mpi_launcher *l, const char *word)
     SCOPED_COMMAND ask = {0};
     TALLY_SCOPED_STRBUF answer = {0};
 
-    command_add(&ask, "%s", l->command);
+    launcher_add_query(l, &ask);
     command_add(&ask, "%s", word);
     command_add_split(&ask, "--version --version --version");
     if (!command_capture(&ask, answer_seconds, &answer)) return false;
