@@ -35,29 +35,25 @@ static const char *shorten(const sync_job *job, const char *path)
 
 void sync_report_exclusions(const sync_job *job)
 {
-    json_t *all = job->inputs.files.excluded;
     const size_t max_names = job->plan->request->sync_list ? SIZE_MAX : MAX_NAMES;
 
     for (int reason = EXCLUDED_BY_GIT; reason <= EXCLUDED_UNREADABLE; reason++) {
         TALLY_SCOPED_STRBUF names = {0};
-        size_t count = 0;
+        SCOPED_COMMAND paths = {0};
         char start[64];
 
-        for (void *at = json_object_iter(all); at;
-             at = json_object_iter_next(all, at)) {
-            if (json_integer_value(json_object_iter_value(at)) != reason ||
-                count++ >= max_names)
-                continue;
-            tally_strbuf_add_text(&names, count > 1 ? ", " : "");
-            tally_strbuf_add_text(&names, shorten(job, json_object_iter_key(at)));
+        file_set_list_excluded(&job->inputs.files, "/", (sync_exclusion)reason, &paths);
+        for (size_t i = 0; i < paths.count && i < max_names; i++) {
+            tally_strbuf_add_text(&names, i ? ", " : "");
+            tally_strbuf_add_text(&names, shorten(job, paths.words[i]));
         }
-        if (count > max_names)
+        if (paths.count > max_names)
             tally_strbuf_add_text(&names, " and more, which --sync-list names");
         if (reason != EXCLUDED_UNREADABLE)
             tally_strbuf_add_text(&names, "; to copy one, add --sync-include PATH");
         snprintf(start, sizeof start,
                  "tally launch: not copied (%s): ", reasons[reason]);
-        if (count) cli_say(stderr, start, tally_strbuf_text(&names).at);
+        if (paths.count) cli_say(stderr, start, tally_strbuf_text(&names).at);
     }
 }
 

@@ -27,10 +27,19 @@ tally_status sync_installation_find(sync_installation *in);
 
 /* ---- inputs.c ---- */
 
+/* What an argument stands for, if a file or folder has that name. */
+typedef enum sync_meaning {
+    MEANING_WORD,    /* no path */
+    MEANING_UNKNOWN, /* perhaps a path */
+    MEANING_PATH,
+    MEANING_DATA /* the path of data */
+} sync_meaning;
+
 typedef struct sync_inputs {
     file_set files;
-    command_line project;         /* the folders of a Python program */
-    command_line outputs;         /* that options or arguments name */
+    command_line project; /* the folders of a Python program */
+    command_line outputs; /* that options or arguments name */
+    json_t *named;        /* the sync_meaning of each real path that named.c has got */
     char folder[TALLY_PATH_MOST]; /* the run folder of tally train, or "" */
     char *const *program;         /* ends with NULL; borrowed */
     bool is_tally, trains, tunes, is_python, has_python_plugin;
@@ -59,6 +68,31 @@ tally_status sync_inputs_find(sync_inputs *in);
 bool sync_inputs_need_jinja(sync_inputs *in);
 
 void sync_inputs_close(sync_inputs *in);
+
+/* ---- arguments.c ---- */
+
+/* Adds the files that match a pattern of Tally's options. */
+tally_status sync_add_matches(sync_inputs *in, const char *pattern,
+                              sync_meaning meaning);
+
+/* Adds the paths and patterns in a text such as --data=x, csv:train=x,test=y or files=[x,y]. */
+tally_status sync_add_mentioned(sync_inputs *in, const char *text);
+
+/* The same for a word of in->program. */
+tally_status sync_add_argument(sync_inputs *in, char *const *word);
+
+/* ---- meaning.c ---- */
+
+/* option: the one to which the text belongs, or "".  is_first: it is that option's first value. */
+sync_meaning sync_meaning_of(const char *text, const char *option, bool is_first);
+
+/* ---- named.c ---- */
+
+/* Adds a file or folder that the command names.  Of a folder, a part may wait for the next function. */
+tally_status sync_named_add(sync_inputs *in, const char *path, sync_meaning meaning);
+
+/* Adds the rest, or refuses the launch.  It comes last, because --sync-include settles each refusal. */
+tally_status sync_named_complete(sync_inputs *in);
 
 /* ---- absent.c ---- */
 

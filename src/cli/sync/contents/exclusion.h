@@ -16,8 +16,9 @@
 typedef enum sync_scope {
     SCOPE_PROJECT = 1, /* nothing that git ignores */
     SCOPE_VISIBLE, /* also that, unless it is hidden: results, and what a pattern names */
-    SCOPE_NAMED,   /* also that, and the files of editors and tools */
-    SCOPE_OWN      /* Tally or its run folder: also what the user excludes */
+    SCOPE_ARGUMENT, /* also what is hidden */
+    SCOPE_NAMED,    /* also that, and the files of editors and tools */
+    SCOPE_OWN       /* Tally or its run folder: also what the user excludes */
 } sync_scope;
 
 typedef enum sync_exclusion {
@@ -32,8 +33,8 @@ typedef enum sync_exclusion {
 /* Patterns are in pairs: a folder, and a line in the syntax of .gitignore.  Starts as {0}. */
 typedef struct exclusion_rules {
     command_line of_options, of_files;
-    command_line of_git;       /* where git cannot be asked */
-    command_line repositories; /* where it has been */
+    command_line of_git;       /* outside of repositories */
+    command_line repositories; /* about which git has been asked */
     json_t *ignored;           /* the paths that it has listed */
 } exclusion_rules;
 

@@ -93,14 +93,22 @@ static tally_status include(walk *w, const sync_entry *e)
     return manifest_put(&set->manifest, e);
 }
 
-/* A program may expect an ignored folder such as logs/, so that is there, but empty. */
-static tally_status exclude(file_set *set, const sync_entry *e, sync_exclusion reason)
+/* Returns false if the entry is copied for another reason. */
+static bool note_exclusion(file_set *set, const sync_entry *e, sync_exclusion reason)
 {
     if (json_object_get(set->scopes, e->path) ||
         (e->type == SYNC_FILE && manifest_find(&set->manifest, e->path)))
-        return TALLY_OK;
+        return false;
     if (reason != EXCLUDED_TOOL) set_number(&set->excluded, e->path, (int)reason);
-    if (reason != EXCLUDED_BY_GIT || !disk_has(e->path, ".")) return TALLY_OK;
+    return true;
+}
+
+/* A program may expect an ignored folder such as logs/, so that is there, but empty. */
+static tally_status exclude(file_set *set, const sync_entry *e, sync_exclusion reason)
+{
+    if (!note_exclusion(set, e, reason) || reason != EXCLUDED_BY_GIT ||
+        !disk_has(e->path, "."))
+        return TALLY_OK;
     return file_set_add_empty(set, e->path);
 }
 
@@ -111,8 +119,15 @@ static tally_status follow_link(walk *w, const char *link)
 
     if ((realpath(link, real) && path_is_device(real)) ||
         file_set_add_parents(w->set, link, real) || disk_inspect(real, &e, target) ||
-        e.type == SYNC_ABSENT || path_contains_home(real))
+        e.type == SYNC_ABSENT)
         return TALLY_OK;
+    if (path_contains_home(real) &&
+        (w->scope == SCOPE_ARGUMENT || w->scope == SCOPE_NAMED))
+        return TALLY_FAIL(
+            OPTION,
+            "--sync would copy your home folder through the link %s; leave it out with --sync-exclude",
+            link);
+    if (path_contains_home(real)) return TALLY_OK;
     const sync_exclusion reason = exclusion_of(&w->set->rules, &e, w->scope);
 
     return reason ? exclude(w->set, &e, reason) : include(w, &e);
@@ -167,23 +182,6 @@ tally_status file_set_add(file_set *set, const char *path, sync_scope scope)
     return status;
 }
 
-tally_status file_set_add_argument(file_set *set, const char *path)
-{
-    char real[TALLY_PATH_MOST];
-
-    TALLY_TRY(file_set_add(set, path, SCOPE_PROJECT));
-    if (!disk_has(path, ".")) return TALLY_OK;
-    TALLY_TRY(file_set_add_parents(set, path, real));
-    EACH_ENTRY(e, &set->manifest)
-    {
-        if (e->type != SYNC_FOLDER && path_is_within(e->path, real) &&
-            !word_matches(word_basename(e->path), ".* README* LICENSE* *.dvc") &&
-            !exclusion_of(&set->rules, e, SCOPE_PROJECT))
-            return TALLY_OK;
-    }
-    return file_set_add(set, path, SCOPE_NAMED);
-}
-
 tally_status file_set_add_optional(file_set *set, const char *real)
 {
     char path[TALLY_PATH_MOST], target[TALLY_PATH_MOST];
@@ -198,6 +196,63 @@ tally_status file_set_add_optional(file_set *set, const char *real)
     } while (path_to_parent(path) && !json_object_get(set->scopes, path));
     return disk_has(real, ".") ? file_set_add_empty(set, real)
                                : file_set_add(set, real, SCOPE_PROJECT);
+}
+
+static bool has_content(const file_set *set, const char *folder,
+                        const disk_listing *names)
+{
+    char path[TALLY_PATH_MOST];
+
+    for (int i = 0; i < names->count; i++)
+        if (!tally_path(path, "%s/%s", folder, names->at[i]->d_name) &&
+            manifest_find(&set->manifest, path))
+            return true;
+    return false;
+}
+
+/* Puts the entries of a partly copied folder in its place.  pending gets the ignored ones. */
+static tally_status narrow(file_set *set, const char *folder, command_line *pending)
+{
+    SCOPED_LISTING names = {0};
+    char path[TALLY_PATH_MOST], target[TALLY_PATH_MOST];
+    sync_entry e;
+
+    if (!manifest_find(&set->manifest, folder) || disk_list(&names, folder) ||
+        !has_content(set, folder, &names))
+        return TALLY_OK;
+    json_object_del(set->excluded, folder);
+    for (int i = 0; i < names.count; i++) {
+        TALLY_TRY(tally_path(path, "%s/%s", folder, names.at[i]->d_name));
+        TALLY_TRY(disk_inspect(path, &e, target));
+        const sync_exclusion reason = exclusion_of(&set->rules, &e, SCOPE_PROJECT);
+
+        if (reason == INCLUDED ||
+            (e.type == SYNC_LINK && manifest_find(&set->manifest, path)))
+            continue;
+        note_exclusion(set, &e, reason);
+        if (reason == EXCLUDED_BY_GIT) command_add(pending, "%s", path);
+    }
+    return tally_arena_check(&pending->memory, "the excluded files");
+}
+
+void file_set_list_excluded(const file_set *set, const char *folder,
+                            sync_exclusion reason, command_line *paths)
+{
+    for (void *at = json_object_iter(set->excluded); at;
+         at = json_object_iter_next(set->excluded, at))
+        if (json_integer_value(json_object_iter_value(at)) == reason &&
+            path_is_within(json_object_iter_key(at), folder))
+            command_add(paths, "%s", json_object_iter_key(at));
+}
+
+tally_status file_set_narrow_exclusions(file_set *set)
+{
+    SCOPED_COMMAND pending = {0};
+
+    file_set_list_excluded(set, "/", EXCLUDED_BY_GIT, &pending);
+    for (size_t i = 0; i < pending.count; i++)
+        TALLY_TRY(narrow(set, pending.words[i], &pending));
+    return TALLY_OK;
 }
 
 void file_set_close(file_set *set)

@@ -17,10 +17,6 @@ typedef struct file_set {
 /* Adds a file, or a folder with what it contains or links to. */
 tally_status file_set_add(file_set *set, const char *path, sync_scope scope);
 
-/* Adds what an argument of a user's program names.  A folder brings the files that git ignores only if
- * it has no others, apart from notes such as a README: it then holds data or a model, and no code. */
-tally_status file_set_add_argument(file_set *set, const char *path);
-
 /* Adds a file or link, if it exists and neither it nor one of its folders is excluded in SCOPE_VISIBLE. */
 tally_status file_set_add_optional(file_set *set, const char *real);
 
@@ -30,6 +26,13 @@ tally_status file_set_add_parents(file_set *set, const char *path,
 
 /* Adds a folder without its contents. */
 tally_status file_set_add_empty(file_set *set, const char *path);
+
+/* Appends the paths within a folder that stay here for this reason. */
+void file_set_list_excluded(const file_set *set, const char *folder,
+                            sync_exclusion reason, command_line *paths);
+
+/* Where files of an ignored folder have been added, makes `excluded` name only the others. */
+tally_status file_set_narrow_exclusions(file_set *set);
 void file_set_close(file_set *set);
 
 #endif

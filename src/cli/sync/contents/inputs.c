@@ -22,7 +22,6 @@
 #include "tools/console/plugin/flag.h"
 #include "tools/tune/tune.h"
 
-#include <glob.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -36,13 +35,6 @@ static const char
     sample_options[] =
         "dir edges file labels path split test test_labels train validation validation_labels";
 
-static bool has_type(const char *path, mode_t type)
-{
-    struct stat info;
-
-    return stat(path, &info) == 0 && (info.st_mode & S_IFMT) == type;
-}
-
 /* A result may replace only what the job has started from. */
 static tally_status add_output(sync_inputs *in, const char *path)
 {
@@ -50,86 +42,10 @@ static tally_status add_output(sync_inputs *in, const char *path)
 
     if (path_is_device(path)) return TALLY_OK;
     TALLY_TRY(file_set_add_parents(&in->files, path, real));
-    if (has_type(real, S_IFREG) || has_type(real, S_IFDIR))
+    if (disk_has_type(real, S_IFREG) || disk_has_type(real, S_IFDIR))
         TALLY_TRY(file_set_add(&in->files, real, SCOPE_NAMED));
     command_add(&in->outputs, "%s", real);
     return tally_arena_check(&in->outputs.memory, "the list of outputs");
-}
-
-/* With the refs of a Hub model, the other hosts find it by its name without a network. */
-static tally_status add_input(sync_inputs *in, const char *path)
-{
-    char other[TALLY_PATH_MOST], target[TALLY_PATH_MOST], here[TALLY_PATH_MOST];
-    sync_entry e;
-
-    TALLY_TRY(file_set_add_parents(&in->files, path, other));
-    TALLY_TRY(disk_inspect(other, &e, target));
-    /* The hosts may have their own copy. */
-    if (!in->is_tally &&
-        exclusion_of(&in->files.rules, &e, SCOPE_NAMED) == EXCLUDED_BY_USER)
-        return TALLY_OK;
-    /* Tally reads a folder as data, a model or a run, but the project has more than those. */
-    const bool is_whole =
-        in->is_tally && !(realpath(".", here) && path_is_within(here, other));
-
-    TALLY_TRY(is_whole ? file_set_add(&in->files, path, SCOPE_NAMED)
-                       : file_set_add_argument(&in->files, path));
-    if (!tally_hub_model_of(path, &(tally_hub_model){0})) return TALLY_OK;
-    TALLY_TRY(tally_path(other, "%s/../../refs", path));
-    return tally_file_exists(other) ? file_set_add(&in->files, other, SCOPE_NAMED)
-                                    : TALLY_OK;
-}
-
-static tally_status add_matches(sync_inputs *in, const char *pattern)
-{
-    __attribute__((cleanup(globfree))) glob_t matches = {0};
-
-    if (tally_file_exists(pattern)) return add_input(in, pattern);
-    if (glob(pattern, 0, NULL, &matches) != 0) return TALLY_OK;
-    for (size_t i = 0; i < matches.gl_pathc; i++)
-        TALLY_TRY(add_input(in, matches.gl_pathv[i]));
-    return TALLY_OK;
-}
-
-/* The text may be no pattern of files at all, so the exclusions of a project hold. */
-static tally_status add_matching_files(sync_inputs *in, const char *pattern)
-{
-    __attribute__((cleanup(globfree))) glob_t matches = {0};
-    char real[TALLY_PATH_MOST], target[TALLY_PATH_MOST];
-    sync_entry e;
-
-    if (glob(pattern, 0, NULL, &matches) != 0) return TALLY_OK;
-    for (size_t i = 0; i < matches.gl_pathc; i++)
-        if (realpath(matches.gl_pathv[i], real) && !disk_inspect(real, &e, target) &&
-            e.type == SYNC_FILE && !exclusion_of(&in->files.rules, &e, SCOPE_VISIBLE))
-            TALLY_TRY(add_input(in, matches.gl_pathv[i]));
-    return TALLY_OK;
-}
-
-static tally_status add_if_path(sync_inputs *in, const char *text, size_t n)
-{
-    char path[TALLY_PATH_MOST];
-
-    if (n >= sizeof path || strspn(text, "/") >= n) return TALLY_OK;
-    TALLY_TRY(tally_path(path, "%.*s", (int)n, text));
-    if (word_matches(path, "/tmp /tmp/ /proc/* /sys/*") || path_is_device(path))
-        return TALLY_OK;
-    if (has_type(path, S_IFREG) || has_type(path, S_IFDIR)) return add_input(in, path);
-    return word_matches(path, "*[*?]*.* *?/*[*?]*") ? add_matching_files(in, path)
-                                                    : sync_absent_add(in, path);
-}
-
-/* Adds the paths and patterns in a text such as --data=x, csv:train=x,test=y or files=[x,y]. */
-static tally_status add_mentioned(sync_inputs *in, const char *text)
-{
-    TALLY_TRY(add_if_path(in, text, strlen(text)));
-    for (const char *at = strchr(text, '='); at; at = strpbrk(at, "=,[|")) {
-        const size_t value = strcspn(++at, ","), element = strcspn(at, ",]|");
-
-        TALLY_TRY(add_if_path(in, at, value));
-        if (element < value) TALLY_TRY(add_if_path(in, at, element));
-    }
-    return TALLY_OK;
 }
 
 /* ---- train and tune ---- */
@@ -214,7 +130,7 @@ static tally_status read_search(sync_inputs *in)
     in->tunes = !help;
     if (in->resume) folder = in->resume;
     for (const char **range = varied; *range; range++)
-        TALLY_TRY(add_mentioned(in, *range));
+        TALLY_TRY(sync_add_mentioned(in, *range));
     return folder ? add_output(in, folder) : TALLY_OK;
 }
 
@@ -226,7 +142,7 @@ static tally_status resolve_resumed_search(sync_inputs *in)
     const json_t *varied = json_object_get(record, "vary");
 
     for (size_t i = 0; json_is_string(json_array_get(varied, i)); i++)
-        TALLY_TRY(add_mentioned(in, json_string_value(json_array_get(varied, i))));
+        TALLY_TRY(sync_add_mentioned(in, json_string_value(json_array_get(varied, i))));
     tally_settings_close(&in->run);
 
     TALLY_TRY(plugins_explain(
@@ -246,7 +162,7 @@ static tally_status resolve(sync_inputs *in)
     if (in->tunes) return resolve_resumed_search(in);
     TALLY_TRY(resume_point_read(&in->point, &description, &is_pending));
     /* The hosts need the links on the way to the checkpoint, and in a dry run its files. */
-    if (is_pending) TALLY_TRY(add_input(in, in->point.checkpoint));
+    if (is_pending) TALLY_TRY(sync_named_add(in, in->point.checkpoint, MEANING_PATH));
     if (!in->point.changes_folder && !in->may_start)
         TALLY_TRY(file_set_add_parents(&in->files, in->resume, real));
     TALLY_TRY(request_prepare_resumed(&in->run, in->resume, description));
@@ -259,17 +175,18 @@ static tally_status add_option(sync_inputs *in, const tally_option *o,
     char path[TALLY_PATH_MOST];
 
     if (o->range)
-        return add_mentioned(in, value + strcspn(value, ":")); /* a player's model */
+        return sync_add_mentioned(in,
+                                  value + strcspn(value, ":")); /* a player's model */
     if (tally_config_field_is_of(o->name, output_options)) return add_output(in, value);
     if (strcmp(o->name, "cache") == 0)
         return file_set_add_parents(&in->files, value, path);
     if (!tally_config_field_is_of(o->name, input_options)) return TALLY_OK;
     if (tally_path_is_ogb(value) && tally_ogb_find_splits(value, path))
-        TALLY_TRY(add_input(in, path));
+        TALLY_TRY(sync_named_add(in, path, MEANING_PATH));
     if (!tally_hub_model_of(value, &(tally_hub_model){0}))
-        return add_matches(in, value);
+        return sync_add_matches(in, value, MEANING_DATA);
     TALLY_TRY(tally_hub_find(value, path));
-    return add_input(in, path);
+    return sync_named_add(in, path, MEANING_PATH);
 }
 
 static tally_status add_private_option(sync_inputs *in, const tally_option *o,
@@ -328,6 +245,15 @@ static void mark_read_only(sync_inputs *in)
     }
 }
 
+/* Tells the value of an option from a run file. */
+static bool is_value(const settings *s, char *const *word)
+{
+    if (*word[-1] != '-') return false;
+    for (const setting *x = s->at; x < s->at + s->count; x++)
+        if (strcmp(x->typed ? x->typed : x->value, *word) == 0) return true;
+    return false;
+}
+
 static tally_status find_of_training(sync_inputs *in)
 {
     if (sync_private_is_elsewhere(in)) TALLY_TRY(take_data_settings(in));
@@ -345,8 +271,9 @@ static tally_status find_of_training(sync_inputs *in)
                             in->is_private && strcmp(c->option->name, "data") == 0));
     }
     for (char *const *word = in->program + 2; *word; word++)
-        if (has_type(*word, S_IFREG) || has_type(*word, S_IFIFO))
-            TALLY_TRY(add_input(in, *word));
+        if ((disk_has_type(*word, S_IFREG) || disk_has_type(*word, S_IFIFO)) &&
+            !is_value(s, word))
+            TALLY_TRY(sync_named_add(in, *word, MEANING_PATH));
     if (tally_file_exists(in->folder))
         TALLY_TRY(file_set_add(&in->files, in->folder, SCOPE_OWN));
     if (in->is_private) TALLY_TRY(sync_private_withhold(in));
@@ -378,43 +305,22 @@ static tally_status add_model_argument(sync_inputs *in, const char *previous,
         previous = "--model";
         word = strchr(word, '=') + 1;
     }
+    if (sync_meaning_of(word, *previous == '-' ? previous : "", true) == MEANING_WORD)
+        return TALLY_OK;
     if (previous == in->program[1] || tally_is_adapter_folder(word) ||
         tally_config_field_is_of(previous, "--model --adapter")) {
         TALLY_TRY(tally_hub_find(word, path));
-        TALLY_TRY(add_mentioned(in, path));
+        TALLY_TRY(sync_add_mentioned(in, path));
         if (tally_is_adapter_folder(path) && !tally_adapter_find_base(path, base))
-            TALLY_TRY(add_input(in, base));
+            TALLY_TRY(sync_named_add(in, base, MEANING_PATH));
     }
-    if (!has_type(word, S_IFDIR) || tally_description_find(&description, word))
+    if (!disk_has_type(word, S_IFDIR) || tally_description_find(&description, word))
         return TALLY_OK;
     const json_t *options = json_object_get(description, "options");
 
-    TALLY_TRY(add_mentioned(in, tally_json_text_at(options, "model")));
-    TALLY_TRY(add_mentioned(in, tally_json_text_at(options, "adapter")));
-    return add_mentioned(in, tally_json_text_at(options, "data"));
-}
-
-/* The program may create what an argument names.  In KEY=/A/B, that is no path unless /A exists. */
-static tally_status add_parents_of_argument(sync_inputs *in, const char *word)
-{
-    const char *equals = *word == '/' ? NULL : strchr(word, '='),
-               *value = equals ? equals + 1 : word;
-    char path[TALLY_PATH_MOST];
-
-    if (!strchr(value, '/') || path_is_device(value) ||
-        strlen(value) >= sizeof path / 2)
-        return TALLY_OK;
-    const bool is_absolute = *value == '/',
-               is_certain =
-                   is_absolute ? !equals || *word == '-' : path_is_within(value, "..");
-    const size_t n = is_absolute ? 1 + strcspn(value + 1, "/")
-                                 : (size_t)(word_basename(value) - value);
-
-    TALLY_TRY(tally_path(path, "%.*s", (int)n, value));
-    if (!is_certain && !has_type(path, S_IFDIR)) return TALLY_OK;
-    TALLY_TRY(file_set_add_parents(&in->files, value, path));
-    if (!tally_file_exists(path)) command_add(&in->outputs, "%s", path);
-    return tally_arena_check(&in->outputs.memory, "the list of outputs");
+    TALLY_TRY(sync_add_mentioned(in, tally_json_text_at(options, "model")));
+    TALLY_TRY(sync_add_mentioned(in, tally_json_text_at(options, "adapter")));
+    return sync_add_mentioned(in, tally_json_text_at(options, "data"));
 }
 
 static tally_status add_program(sync_inputs *in)
@@ -428,7 +334,7 @@ static tally_status add_program(sync_inputs *in)
         if (tally_name_ends_in(*word, ".py") && !word_matches(*word, "--plugin=*") &&
             strcmp(word[-1], "--plugin") != 0)
             in->script = *word;
-    if (in->script && !has_type(in->script, S_IFREG))
+    if (in->script && !disk_has_type(in->script, S_IFREG))
         return TALLY_FAIL(FILE, "there is no script %s", in->script);
     return sync_project_add(in);
 }
@@ -452,9 +358,10 @@ static tally_status add_plugins(sync_inputs *in)
     TALLY_TRY(cli_plugins_load(count_arguments(in), in->program + 2));
     for (size_t i = 0; (p = plugins_at(i)); i++) {
         in->has_python_plugin |= p->is_python;
-        TALLY_TRY(add_input(in, p->path));
+        TALLY_TRY(sync_named_add(in, p->path, MEANING_PATH));
         for (size_t k = 0; k < json_array_size(p->imports); k++)
-            TALLY_TRY(add_input(in, json_string_value(json_array_get(p->imports, k))));
+            TALLY_TRY(sync_named_add(
+                in, json_string_value(json_array_get(p->imports, k)), MEANING_PATH));
     }
     return TALLY_OK;
 }
@@ -467,8 +374,7 @@ tally_status sync_inputs_find(sync_inputs *in)
     TALLY_TRY(add_program(in));
     for (char *const *word = in->program + 1; *word; word++) {
         if (in->is_tally && word == in->program + 1) continue;
-        TALLY_TRY(add_parents_of_argument(in, *word));
-        TALLY_TRY(add_mentioned(in, *word));
+        TALLY_TRY(sync_add_argument(in, word));
         if (in->is_tally) TALLY_TRY(add_model_argument(in, word[-1], *word));
     }
     return TALLY_OK;
@@ -477,6 +383,7 @@ tally_status sync_inputs_find(sync_inputs *in)
 void sync_inputs_close(sync_inputs *in)
 {
     file_set_close(&in->files);
+    json_decref(in->named);
     command_close(&in->project);
     command_close(&in->outputs);
     command_close(&in->absent);

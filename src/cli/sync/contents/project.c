@@ -4,6 +4,7 @@
  * such as pyproject.toml, or else the working directory if the script lies below that. */
 
 #include "cli/sync/contents/contents.h"
+#include "cli/sync/contents/git.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -20,7 +21,7 @@ static tally_status find_root(const char *start, char root[TALLY_PATH_MOST])
     *root = '\0';
     TALLY_TRY(tally_path(folder, "%s", start));
     for (; can_be_project(folder); path_to_parent(folder)) {
-        if (disk_has(folder, ".git")) return tally_path(root, "%s", folder);
+        if (git_is_repository(folder)) return tally_path(root, "%s", folder);
         if (!*root &&
             (disk_has(folder, "pyproject.toml") || disk_has(folder, "setup.py") ||
              disk_has(folder, "setup.cfg") || disk_has(folder, ".tallyignore")))

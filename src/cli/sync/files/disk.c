@@ -160,6 +160,13 @@ bool disk_has(const char *folder, const char *name)
     return !tally_path(path, "%s/%s", folder, name) && access(path, F_OK) == 0;
 }
 
+bool disk_has_type(const char *path, mode_t type)
+{
+    struct stat info;
+
+    return stat(path, &info) == 0 && (info.st_mode & S_IFMT) == type;
+}
+
 static int is_child(const struct dirent *entry)
 {
     return strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0;

@@ -7,6 +7,7 @@
 #include "cli/sync/files/manifest.h"
 
 #include <dirent.h>
+#include <sys/stat.h>
 
 /* TALLY_FILE with "cannot VERB PATH" and errno. */
 tally_status disk_failure(const char *verb, const char *path);
@@ -36,6 +37,9 @@ void disk_set_attributes(const char *path, const sync_entry *e);
 bool disk_remove(const char *path);
 
 bool disk_has(const char *folder, const char *name);
+
+/* type: S_IFREG, for example.  Links are followed. */
+bool disk_has_type(const char *path, mode_t type);
 
 /* The sorted names in a folder.  Starts as {0}. */
 typedef struct disk_listing {
