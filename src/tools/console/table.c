@@ -4,6 +4,7 @@
 #include "tools/console/table.h"
 
 #include "base/printable.h"
+#include "tools/console/csv/field.h"
 #include "tools/console/json.h"
 #include "tools/console/words.h"
 
@@ -12,28 +13,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-static void print_csv(const char *text)
-{
-    if (!strpbrk(text, ",\"\n")) {
-        fputs(text, stdout);
-        return;
-    }
-    putchar('"');
-    for (; *text; text++) {
-        if (*text == '"') putchar('"');
-        putchar(*text);
-    }
-    putchar('"');
-}
-
 /* One cell, with what separates it from the one before. */
-static void print_cell(const cli_table *t, const char *text)
+static void print_cell(const cli_table *t, const char *text, bool is_numeric)
 {
     bool first = t->at == t->columns;
 
     if (t->style == CLI_CSV) {
-        if (!first) putchar(',');
-        print_csv(text);
+        TALLY_SCOPED_STRBUF field = {0};
+
+        cli_csv_add_field(&field, text, ',', is_numeric);
+        printf("%s%s", first ? "" : ",", tally_strbuf_text(&field).at);
     } else {
         /* A name that is longer than its column has a line of its own. */
         bool longer = first && (int)strlen(text) > abs(t->at->width);
@@ -66,12 +55,12 @@ void cli_table_open(cli_table *t, cli_style style, const cli_column *columns)
         return;
     }
     for (const cli_column *c = columns; c->key; c++) {
-        print_cell(t, style == CLI_CSV ? c->key : c->title);
+        print_cell(t, style == CLI_CSV ? c->key : c->title, false);
         go_on(t);
     }
 }
 
-void cli_table_text(cli_table *t, const char *text)
+static void add_text(cli_table *t, const char *text, bool is_numeric)
 {
     char shown[1024];
 
@@ -80,8 +69,18 @@ void cli_table_text(cli_table *t, const char *text)
     if (t->style == CLI_JSON)
         json_object_set_new(t->row, t->at->key, json_string(shown));
     else
-        print_cell(t, shown);
+        print_cell(t, shown, is_numeric);
     go_on(t);
+}
+
+void cli_table_text(cli_table *t, const char *text)
+{
+    add_text(t, text, false);
+}
+
+void cli_table_numbers(cli_table *t, const char *text)
+{
+    add_text(t, text, true);
 }
 
 /* Of a column of counts: a mean over ranks or rounds need not be one. */
@@ -125,7 +124,7 @@ void cli_table_number(cli_table *t, double x)
         snprintf(text, sizeof text, "%.2g", x);
     else
         print_fitting(t->at, x, text, sizeof text);
-    print_cell(t, text);
+    print_cell(t, text, true);
     go_on(t);
 }
 

@@ -39,6 +39,9 @@ void cli_table_open(cli_table *t, cli_style style, const cli_column *columns);
 void cli_table_text(cli_table *t, const char *text);
 void cli_table_number(cli_table *t, double x);
 
+/* A list of numbers as text.  Unlike any other text, it may begin with a sign in CSV. */
+void cli_table_numbers(cli_table *t, const char *text);
+
 /* Closes the table, and returns the rows as an array, owned by the caller; NULL unless JSON, or without
  * memory. */
 json_t *cli_table_take(cli_table *t);

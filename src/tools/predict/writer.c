@@ -14,6 +14,7 @@
 #include "data/io/file_name.h"
 #include "data/json.h"
 #include "data/rows/rows.h"
+#include "tools/console/csv/field.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -62,16 +63,8 @@ static bool is_literal_class(const char *text)
 /* One field, followed by the separator.  literal: it needs no apostrophe. */
 static void add_field(predict_writer *w, const char *text, bool literal)
 {
-    const char separator = w->separator;
-    const char first = text[strspn(text, " \t\r\n")];
-    bool formula = first && strchr("=+-@", first) && !literal;
-    bool quoted = strpbrk(text, "\"\r\n") || strchr(text, separator);
-
-    if (quoted) tally_strbuf_add_text(&w->line, "\"");
-    if (formula) tally_strbuf_add_text(&w->line, "'");
-    tally_strbuf_add_replacing(&w->line, tally_passage_of(text), "\"", "\"\"");
-    if (quoted) tally_strbuf_add_text(&w->line, "\"");
-    tally_strbuf_add(&w->line, &separator, 1);
+    cli_csv_add_field(&w->line, text, w->separator, literal);
+    tally_strbuf_add(&w->line, &w->separator, 1);
 }
 
 /* ---- names ---- */

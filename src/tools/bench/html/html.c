@@ -71,11 +71,14 @@ void bench_write_cells(cli_table *t, const json_t *row, const cli_column *column
 
     for (const cli_column *c = columns; c->key; c++) {
         const char *text = cell_text(row, c->key, buffer);
+        const json_t *first = json_array_get(json_object_get(row, c->key), 0);
 
-        if (text)
-            cli_table_text(t, text);
-        else
+        if (!text)
             cli_table_number(t, html_number(row, c->key));
+        else if (first && !json_is_string(first))
+            cli_table_numbers(t, text);
+        else
+            cli_table_text(t, text);
     }
 }
 

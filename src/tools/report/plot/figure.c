@@ -3,6 +3,7 @@
 #include "tools/report/plot/figure.h"
 
 #include "base/printable.h"
+#include "tools/console/csv/field.h"
 
 #include <math.h>
 #include <string.h>
@@ -227,26 +228,24 @@ void plot_add_legend(plot_figure *f, plot_style style, const char *text)
 
 /* ---- CSV ---- */
 
-/* An apostrophe keeps a spreadsheet from running text as a formula. */
 void plot_csv_text(plot_figure *f, const char *text, char end)
 {
-    if (!f->wants_csv) return;
-    const char *quote = strpbrk(text, ",\"\n") ? "\"" : "";
-    const char first = text[strspn(text, " \n")];
+    TALLY_SCOPED_STRBUF shown = {0};
 
-    report_add(&f->csv, "%s%s", quote, first && strchr("=+-@", first) ? "'" : "");
+    if (!f->wants_csv) return;
     while (*text) {
         bool is_printable;
         const size_t n = tally_printable_next(text, &is_printable);
 
         if (is_printable || *text == '\n')
-            tally_strbuf_add(&f->csv, text, n);
+            tally_strbuf_add(&shown, text, n);
         else
-            report_add(&f->csv, "\xef\xbf\xbd");
-        if (*text == '"') report_add(&f->csv, "\"");
+            tally_strbuf_add_text(&shown, "\xef\xbf\xbd");
         text += n;
     }
-    report_add(&f->csv, "%s%c", quote, end);
+    f->csv.failed |= shown.failed;
+    cli_csv_add_field(&f->csv, tally_strbuf_text(&shown).at, ',', false);
+    tally_strbuf_add(&f->csv, &end, 1);
 }
 
 void plot_csv_number(plot_figure *f, double x, char end)
