@@ -78,6 +78,52 @@ expect 8 "trained on other data" "$TALLY" bench "${paper[@]}" --compare sign
 identifiers paper | cmp - before || fail "a refused command has trained"
 mv kept.csv rows.csv
 
+# ---- other inputs ----
+# refuses_after CHANGE FLAGS...: the benchmark keeps its run until that command has changed an input.
+refuses_after() {
+    local again=("$TALLY" bench train --threads 1 --steps 2 --hosts 3 --rounds 1 --baseline none --compare allreduce
+        --output inputs "${@:2}")
+
+    rm -rf inputs
+    "${again[@]}" >out 2>err || fail "${*:2}: $(<err)"
+    expect 0 "already finished" "${again[@]}"
+    eval "$1" || fail "$1"
+    expect 8 "changed; choose another --output" "${again[@]}"
+}
+layers() { printf 'dense out=%d\nrelu\ndense\n' "$2" >"$1"; }
+base() { "$TALLY" train --threads 1 --quiet "$@" >/dev/null; }
+layers net.txt 2
+layers other.txt 3
+refuses_after "layers net.txt 4" --model file:path=net.txt
+refuses_after "layers net.txt 5" --compare allreduce:model.path=net.txt --model file:path=other.txt
+refuses_after "layers net.txt 6" --model file:path=other.txt --trials 2 --vary "model.path=other.txt|net.txt"
+base --model mlp:hidden=4 --steps 2 --output base && "$TALLY" export base -o base.safetensors 2>err || fail "$(<err)"
+refuses_after "base --resume base --steps 4" --init-from base
+refuses_after "'$TALLY' export base -o base.safetensors 2>err" --init-from base.safetensors
+printf '0 1\n1 2\n' >edges.txt
+refuses_after "echo 2 0 >>edges.txt" --compare allreduce:mix=gossip,mix.graph=file,mix.file=edges.txt --model softmax
+cp rows.csv kept.csv
+refuses_after "sed -i '2s/^1/2/' rows.csv" --data kept.csv --label y --test-data rows.csv
+
+# Only the contents count, and a record of Tally 2.0 has no hashes of files.
+old=(bench train --model file:path=net.txt --threads 1 --steps 2 --hosts 2 --rounds 1 --compare vote --output old)
+"$TALLY" "${old[@]}" >out 2>err || fail "$(<err)"
+cp net.txt copy.txt && mv copy.txt net.txt
+expect 0 "vote on 2 hosts, round 1, already finished" "$TALLY" "${old[@]}"
+python3 -c "
+import glob, json
+for path in glob.glob('old/*/*/*/bench.json'):
+    record = json.load(open(path))
+    del record['files']
+    json.dump(record, open(path, 'w'))"
+expect 0 "vote on 2 hosts, round 1, already finished" "$TALLY" "${old[@]}"
+layers net.txt 7
+expect 8 "net.txt has changed" "$TALLY" "${old[@]}" --compare sign --baseline none
+
+# ---- a name is text in CSV ----
+"$TALLY" bench train job.ini --hosts 2 --rounds 1 --baseline none --csv --compare 'vote:name==1+1,bf16:name=@a"b' >out 2>err
+grep -q "^'=1+1," out && grep -q "^\"'@a\"\"b\"," out || fail "a name is a formula: $(cat out err)"
+
 # ---- real ranks ----
 if [ -n "$MPIEXEC" ]; then
     launch=(ranks 3)

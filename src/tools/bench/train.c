@@ -65,11 +65,17 @@ static bool wants_baseline(const job *j)
 
 /* ---- runs ---- */
 
-static bool is_plugin(const tally_family *family, const char *spec)
+static bool uses_plugin(const tally_run *run)
 {
-    const tally_about *member = tally_spec_member(family, spec);
+    const tally_selection *s = &((const settings *)run->config)->selection;
 
-    return member && !tally_family_has_built_in(family, member->name);
+    for (const tally_choice *c = s->at; c < s->at + s->count; c++) {
+        const tally_family *family = tally_settings_family(c->option->name);
+
+        if (family && c->member && !tally_family_has_built_in(family, c->member->name))
+            return true;
+    }
+    return false;
 }
 
 static tally_status measure(bench_runner *r, tally_comm *c, tally_run *run)
@@ -90,9 +96,7 @@ static tally_status measure(bench_runner *r, tally_comm *c, tally_run *run)
     TALLY_TRY(bench_account_take(run, extent, &account));
     cli_evaluation_save(run);
     bench_set(r->result, "hosts", r->row->hosts);
-    if (is_plugin(&tally_codec_family, run->options->codec) ||
-        is_plugin(&tally_aggregate_family, run->options->aggregate))
-        plugins_record(r->result);
+    if (uses_plugin(run)) plugins_record(r->result);
     return bench_result_add(r->result, run, &account,
                             j->finishes || run->step == run->steps);
 }
@@ -419,7 +423,7 @@ static const bench_topic topic = {
         "With --output DIR, each method trains to its end on each of --hosts, as in tally train, into\n"
         "DIR/METHOD/hosts-N/seed-S. The report is DIR/report.html with DIR/plots, or --html and --plots.\n"
         "The same command trains only the runs that have not finished. It may add methods, hosts and\n"
-        "rounds, but is refused if other options or the data have changed.\n\n"
+        "rounds, but is refused if other options or an input file have changed.\n\n"
         "Takes a run file and the options of tally train except --trace and --strategy, and derives the\n"
         "same defaults. Without a target it measures 20 steps or --steps, rounded up to whole\n"
         "rounds of local steps. A method that is refused or diverges is left out, with a warning.\n"

@@ -6,12 +6,10 @@
 
 #include "tools/bench/runner/folders.h"
 
-#include "base/aliases.h"
 #include "base/system/directory.h"
 #include "data/json.h"
 #include "parallel/plugin/plugins.h"
 #include "run/checkpoint/lock.h"
-#include "tools/bench/runner/subset.h"
 #include "tools/report/report.h"
 
 #include <ctype.h>
@@ -56,94 +54,7 @@ static tally_status read_record(const char *folder, json_t **record)
     return exists ? tally_json_read(path, 0, record) : TALLY_OK;
 }
 
-/* ---- what the runs share ---- */
-
-/* The command's own flags that change a run. */
-static void add_flags(json_t *options, const cli_flag *flags)
-{
-    for (const cli_flag *f = flags; f->name; f++) {
-        TALLY_SCOPED_STRBUF text = {0};
-
-        if (!tally_config_field_is_of(f->name,
-                                      "target target-loss look-every trials vary"))
-            continue;
-        for (size_t i = 0; (i == 0 || i < f->most) && f->text[i]; i++)
-            report_add(&text, "%s%s", i ? " " : "", f->text[i]);
-        if (text.n) json_object_set_new(options, f->name, json_string(text.at));
-    }
-}
-
-/* Seeds and hosts may be added later. */
-static json_t *options_of(const bench_runner *r, const settings *shared)
-{
-    const tally_comm *c = r->comm;
-    json_t *options = json_object();
-
-    for (const setting *x = shared->at; x < shared->at + shared->count; x++)
-        if (strcmp(x->name, "seed") != 0 && strcmp(x->name, "comm.ranks") != 0)
-            json_object_set_new(
-                options, x->name,
-                json_string(tally_settings_winner(shared, x->name)->value));
-    add_flags(options, r->call->grammar.flags);
-    if (r->fairness->same_recipe)
-        json_object_set_new(options, "same-recipe",
-                            json_sprintf("that of %d ranks", c->size));
-    if (!c->ops->spend || r->call->network.ranks_per_host)
-        json_object_set_new(options, "ranks-per-host",
-                            c->nodes > 1 ? json_sprintf("%d", c->size / c->nodes)
-                                         : json_string("all"));
-    return options;
-}
-
-/* Some data depends on the seed, so this always has the seed 0. */
-static tally_status hash_data(tally_comm *c, tally_run *run, void *context)
-{
-    const bench_runner *r = context;
-    const bench_candidate *x = r->row->candidate;
-
-    TALLY_TRY(bench_candidate_open_run(x, c, -bench_candidate_seed(x), NULL, run));
-    if (c->rank == 0 && run->f->source)
-        json_object_set_new(r->folders->data, run->options->data,
-                            json_sprintf("%016" PRIx64, run->f->source->hash));
-    return TALLY_OK;
-}
-
-/* The runner reports the rows that are refused. */
-static tally_status hash_all_data(bench_runner *r)
-{
-    json_auto_t *seen = json_object();
-
-    for (r->row = r->rows; r->row < r->rows + r->count; r->row++) {
-        const char *spec = html_text(r->row->candidate->options, "data");
-
-        if (json_object_get(seen, spec)) continue;
-        const tally_status status =
-            bench_subset_run(r->comm, r->row->hosts, r->call->failure, hash_data, r);
-
-        if (status && !(bench_candidate_outcome(status) && tally_error_agreed()))
-            return status;
-        if (!status) json_object_set(seen, spec, json_true());
-        tally_error_clear();
-    }
-    return TALLY_OK;
-}
-
-/* The first key of `a` that has another value in `b`, or NULL. */
-static const char *find_difference(json_t *a, const json_t *b, bool may_lack)
-{
-    for (void *at = json_object_iter(a); at; at = json_object_iter_next(a, at)) {
-        const json_t *other = json_object_get(b, json_object_iter_key(at));
-
-        if ((other || !may_lack) && !json_equal(json_object_iter_value(at), other))
-            return json_object_iter_key(at);
-    }
-    return NULL;
-}
-
-static const char *value_in(const json_t *options, const char *key)
-{
-    return json_object_get(options, key) ? html_text(options, key) : "not given";
-}
+/* ---- the runs that the folder has ---- */
 
 /* The run of a method that is no longer compared needs no plug-in. */
 static tally_status check_method(const bench_runner *r, const char *folder,
@@ -166,27 +77,11 @@ static tally_status check_method(const bench_runner *r, const char *folder,
 
 static tally_status check_run(const bench_runner *r, const char *folder)
 {
-    const bench_folders *f = r->folders;
     json_auto_t *record = NULL;
 
     TALLY_TRY(read_record(folder, &record));
     if (!json_object_get(record, "result")) return TALLY_OK;
-    json_t *options = json_object_get(record, "options");
-    const char *key = find_difference(f->options, options, false),
-               *data = find_difference(f->data, json_object_get(record, "data"), true);
-
-    if (!key) key = find_difference(options, f->options, false);
-    if (key)
-        return TALLY_FAIL(
-            MISMATCH,
-            "%s was trained with other options: --%s was %s, and is now %s; choose another --output",
-            folder, tally_flag_label(key, (char[TALLY_LABEL_MOST]){0}),
-            value_in(options, key), value_in(f->options, key));
-    if (data)
-        return TALLY_FAIL(
-            MISMATCH,
-            "%s was trained on other data: the contents of %s have changed; choose another --output",
-            folder, data);
+    TALLY_TRY(bench_conditions_check_record(r, folder, record));
     return check_method(r, folder, record);
 }
 
@@ -232,17 +127,15 @@ static tally_status check_output(const bench_runner *r)
 
 tally_status bench_folders_open(bench_runner *r, const settings *shared)
 {
-    r->folders->options = options_of(r, shared);
-    r->folders->data = json_object();
-    TALLY_TRY(hash_all_data(r));
+    r->conditions = &r->folders->conditions;
+    TALLY_TRY(bench_conditions_open(r, shared));
     return tally_agree(r->comm, r->comm->rank == 0 ? check_output(r) : TALLY_OK);
 }
 
 void bench_folders_close(bench_folders *f)
 {
     tally_lock_release(&f->lock);
-    json_decref(f->options);
-    json_decref(f->data);
+    bench_conditions_close(&f->conditions);
 }
 
 /* ---- a run ---- */
@@ -250,10 +143,12 @@ void bench_folders_close(bench_folders *f)
 /* result may be NULL. */
 static tally_status write_record(const bench_runner *r, json_t *result)
 {
+    const bench_conditions *now = r->conditions;
     json_auto_t *record =
-        json_pack("{s:s s:O s:O s:O* s:O*}", "method", r->row->method, "options",
-                  r->folders->options, "data", r->folders->data, "tuning",
-                  r->row->tuning, "result", result);
+        json_pack("{s:s s:O s:O s:O s:O* s:O*}", "method", r->row->method, "options",
+                  now->options, "data", now->data, "files",
+                  json_object_get(now->files, r->row->method), "tuning", r->row->tuning,
+                  "result", result);
     TALLY_SCOPED char *text = json_dumps(record, JSON_INDENT(2));
     char path[TALLY_PATH_MOST];
 
@@ -287,10 +182,14 @@ static tally_status find_state(bench_runner *r, run_state *state)
                  ? RUN_FINISHED
              : record ? RUN_INTERRUPTED
                       : RUN_NEW;
-    if (*state != RUN_FINISHED) return write_record(r, NULL);
+    if (*state != RUN_FINISHED) {
+        TALLY_TRY(bench_conditions_check_files(r));
+        return write_record(r, NULL);
+    }
     if (!r->row->tuning)
         r->row->tuning = json_incref(json_object_get(record, "tuning"));
-    return TALLY_OK;
+    /* A record of Tally 2.0 gets the present hashes, so that later changes are found. */
+    return json_object_get(record, "files") ? TALLY_OK : write_record(r, r->result);
 }
 
 tally_status bench_folders_begin(bench_runner *r, bool *is_finished)

@@ -6,18 +6,18 @@
 #include "base/file.h"
 #include "base/system/lock_file.h"
 #include "tools/bench/html/html.h"
-#include "tools/bench/runner/runner.h"
+#include "tools/bench/runner/conditions.h"
 
 /* Zeroed at first. */
 typedef struct bench_folders {
-    json_t *options,
-        *data; /* owned: what all runs share, and the hash of each data set */
+    bench_conditions conditions;
     tally_lock *lock;
     char path[TALLY_PATH_MOST]; /* of the current run */
 } bench_folders;
 
 /* Locks the call's output, once the runner has its rows.  Returns TALLY_MISMATCH if a finished run
- * there has other options than `shared`, other data, or another version of its plug-in.  Collective. */
+ * there has other options than `shared`, other data or input files, or another version of its plug-in.
+ * Collective. */
 tally_status bench_folders_open(bench_runner *r, const settings *shared);
 void bench_folders_close(bench_folders *f);
 

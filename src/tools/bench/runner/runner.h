@@ -3,6 +3,8 @@
  *     runner.c     the loop, its progress, and rows that fail
  *     results.c    the result of a run as JSON, and statistics over seeds
  *     folders.c    the run folders of --output
+ *     conditions.c what their runs must share
+ *     inputs.c     the hashes of a row's input files
  *     subset.c     work on the first hosts of a job */
 
 #ifndef TALLY_TOOLS_BENCH_RUNNER_RUNNER_H
@@ -37,8 +39,9 @@ typedef struct bench_runner {
     tally_status (*measure)(struct bench_runner *r, tally_comm *c, tally_run *run);
     const void *job; /* for measure, like context */
     void *context;
-    struct bench_folders *folders; /* NULL: runs are not kept */
-    bench_row *rows;               /* owned */
+    struct bench_folders *folders;       /* NULL: runs are not kept */
+    struct bench_conditions *conditions; /* those of the folders, once they are open */
+    bench_row *rows;                     /* owned */
     size_t count;
     /* Of the current run: */
     bench_row *row;
