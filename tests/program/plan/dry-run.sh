@@ -103,6 +103,19 @@ done
 expect 2 "3 numbers for 2 classes" train --data photos --data.cache cache --model softmax --class-weights 1,2,3 --dry-run
 [ ! -e cache ] || fail "a dry run wrote the image cache"
 
+# A run file trains as its command does, also where the plan follows the hosts.
+hash_of() { "$TALLY" train "$@" --quiet --json 2>err | grep -o '"final_model_xxh3":"[0-9a-f]*"'; }
+hosts=(--comm "sim:ranks=6,node=2")
+for method in "--mix gossip" "--mix gossip --groups 6" "--mix outer" --strategy={allreduce,vote,powersgd,diloco,pdadmm}; do
+    read -ra job <<<"--model mlp:hidden=8x8 --steps 4 --threads 1 $method"
+    expected=$(hash_of "${job[@]}" "${hosts[@]}") || fail "$method: $(<err)"
+    "$TALLY" train "${job[@]}" "${hosts[@]}" --dry-run --quiet >run.ini
+    [[ $(hash_of run.ini) == "$expected" ]] || fail "the run file of $method trains another model"
+done
+job=(--model softmax --steps 4 --threads 1 --mix gossip)
+"$TALLY" train "${job[@]}" --hosts 2 --dry-run --quiet >run.ini
+[[ $(hash_of run.ini "${hosts[@]}") == "$(hash_of "${job[@]}" "${hosts[@]}")" ]] || fail "a run file keeps the groups of other hosts"
+
 # A terminal gets a summary under the standard names, with the defaults that the table decides.
 python3 -c 'import pty, sys; pty.spawn(sys.argv[1:])' "$TALLY" train --data table.csv --label label --rule.beta2 0.9 \
     --dry-run --quiet </dev/null | tr -d '\r' >summary

@@ -231,8 +231,6 @@ void cli_summary_print_run_file(FILE *to, const settings *given, json_t *options
             fputs("recipe = derived\n", to);
         } else if (strcmp(name, "compute") == 0 && early_reason(given, c)) {
             print_derived(to, flag, json_string_value(value), early_reason(given, c));
-        } else if (strcmp(name, "shards") == 0 && tally_derived_find(plan, name)) {
-            print_derived(to, flag, c->value, tally_derived_find(plan, name)->reason);
         } else if (!json_is_null(value)) {
             TALLY_SCOPED_STRBUF quoted = {0};
 
