@@ -70,7 +70,7 @@ typedef struct tally_inference_info {
     size_t column_count;        /* 0 unless the input is "columns" */
     const tally_inference_column *columns;
     uint64_t parameters; /* number of weights */
-    uint64_t step;       /* at which they were saved */
+    uint64_t step;       /* of training at which the model had them */
 } tally_inference_info;
 
 /* Valid until the model is closed. */

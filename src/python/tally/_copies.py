@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from tally._inference import Model
 
 _FILE_ERROR = 3  # TALLY_FILE
+_CHECKPOINT_FILES = "manifest.json", "weights.safetensors"  # that a model needs
 
 # Suffixes that name other formats, and how to get those.
 _OTHER_FORMATS = {
@@ -47,6 +48,19 @@ def _export(model: Model, path: Path) -> bool:
     return not _labels.description(path)["options"]["model"].startswith("pretrained")
 
 
+def _find_checkpoint(model: Model, run: Path) -> tuple[Path, int]:
+    """Returns the checkpoint that has the model's weights, and its step.  The last one may have those of an earlier step."""
+    source = Path(model.path)
+    last = sorted(run.glob("checkpoints/step-" + "[0-9]" * 12))[-1:]
+    for checkpoint in source, source.parent, run / "checkpoints" / f"step-{model.step:012}", run / "best", *last:
+        if not all((checkpoint / name).is_file() for name in _CHECKPOINT_FILES):
+            continue
+        step = json.loads((checkpoint / "manifest.json").read_text()).get("step", -1)
+        if step == model.step or (step > model.step and type(model)(checkpoint).step == model.step):
+            return checkpoint, step
+    raise FileNotFoundError(f"a pretrained model is copied from its files, and {source} no longer has them")
+
+
 def _source_files(model: Model) -> dict[str, Path]:
     """By their names in the copy."""
     source = Path(model.path)
@@ -55,13 +69,10 @@ def _source_files(model: Model) -> dict[str, Path]:
     run = _labels.run_folder(source)
     if (run / "config.json").is_file() or (run / "adapter_config.json").is_file():
         return {file.name: file for file in run.iterdir() if file.is_file()}
-    for checkpoint in source, source.parent, run / "checkpoints" / f"step-{model.step:012}", run / "best":
-        files = [checkpoint / "manifest.json", checkpoint / "weights.safetensors"]
-        if all(map(Path.is_file, files)) and json.loads(files[0].read_text()).get("step") == model.step:
-            shared = [] if run == checkpoint else [run / "manifest.json", *run.glob("model/**/*")]
-            return {**{str(file.relative_to(run)): file for file in [*shared, run / _labels.FILE] if file.is_file()},
-                    **{f"checkpoints/step-{model.step:012}/{file.name}": file for file in files}}
-    raise FileNotFoundError(f"a pretrained model is copied from its files, and {source} no longer has them")
+    checkpoint, step = _find_checkpoint(model, run)
+    shared = [] if run == checkpoint else [run / "manifest.json", *run.glob("model/**/*")]
+    return {**{str(file.relative_to(run)): file for file in [*shared, run / _labels.FILE] if file.is_file()},
+            **{f"checkpoints/step-{step:012}/{name}": checkpoint / name for name in _CHECKPOINT_FILES}}
 
 
 def write(model: Model, folder: Path) -> Path:

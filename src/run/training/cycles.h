@@ -16,6 +16,10 @@ tally_status cycles_open(tally_run *run);
 /* Call once a checkpoint is loaded: a run that validation has ended stays finished.  Local. */
 void cycles_resume(tally_run *run);
 
+/* The step of the weights in the checkpoint of `step`: an earlier one if validation has chosen them
+ * there.  Local. */
+uint64_t cycles_step_of_weights(const char *checkpoint, uint64_t step);
+
 /* The step at which the run ends if no further cycle gains; run->steps is only its limit.  Local. */
 uint64_t cycles_earliest_end(const tally_run *run);
 

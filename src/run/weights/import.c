@@ -13,8 +13,10 @@
 #include "model/pretrained/pretrained.h"
 #include "model/tuning/tuning.h"
 #include "model/weights/weight_files.h"
+#include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/description.h"
 #include "run/checkpoint/migrate.h"
+#include "run/training/cycles.h"
 #include "run/weights/gpt2_weights.h"
 #include "run/weights/match_tensors.h"
 
@@ -195,6 +197,18 @@ tally_status tally_weights_read_stage(const char *path, const tally_objective *w
     return import_tensors(&in, whole, &what, warning, most);
 }
 
+/* what->step is that of the checkpoint that was read from path. */
+static tally_status find_step_of_weights(const char *path, tally_checkpoint *what)
+{
+    char below[TALLY_PATH_MOST];
+    bool is_checkpoint;
+
+    TALLY_TRY(tally_checkpoint_is_at(path, &is_checkpoint));
+    TALLY_TRY(tally_checkpoint_path(below, path, what->step, ""));
+    what->step = cycles_step_of_weights(is_checkpoint ? path : below, what->step);
+    return TALLY_OK;
+}
+
 tally_status tally_weights_read(const char *path, const tally_objective *net,
                                 tally_checkpoint *what, char *warning, size_t most)
 {
@@ -209,7 +223,7 @@ tally_status tally_weights_read(const char *path, const tally_objective *net,
         TALLY_TRY(tally_folder_weights(path, what, left, sizeof left));
         snprintf(warning, most, "%s%s", left[0] ? "skipped newer checkpoints: " : "",
                  left);
-        return TALLY_OK;
+        return find_step_of_weights(path, what);
     }
     SCOPED_IMPORTER in = {.path = path};
 

@@ -68,7 +68,8 @@ def test_strategy(name, table, options, ranks, exact, simulated=False, every=400
     how = {"ranks": ranks, "simulated": simulated, "node": node}
     whole = run("train", *table, *options, "--output", name, "--checkpoint-every", every, "--keep", 50, **how)
     assert 0 < whole["chosen"] < whole["steps"] and whole["test_auc"] > 0.7, (name, whole)
-    assert close(run("eval", name)["loss"], whole["test_loss"]), name
+    scored = run("eval", name)
+    assert close(scored["loss"], whole["test_loss"]) and scored["step"] == whole["chosen"], (name, scored)
     if exact:
         metrics = map(json.loads, pathlib.Path(name, "metrics.jsonl").read_text().splitlines())
         losses = {m["step"]: m["value"] for m in metrics if m["name"] == "validate/loss"}
