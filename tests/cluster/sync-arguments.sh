@@ -76,6 +76,17 @@ refuses 'wiki/pipe cannot be read' true wiki/
 ln -s "$HOME" test/home
 refuses 'home folder through the link' true test/
 
+# A checkpoint is never copied in part, and a named one brings its run.
+enter runs
+create train.py
+cp -r "$golden/../compat/5/runs/async" run
+git init -q
+project="train.py $(find run -type f)"
+echo '*.safetensors' >.git/info/exclude
+copies "" "${script[@]}"
+echo run >.git/info/exclude
+for named in run run/checkpoints/step-0000000000{60,20}; do copies "" "${script[@]}" --foo "$named"; done
+
 # Only git knows all its rules.
 enter failing/inner
 create train.py

@@ -36,25 +36,48 @@ for step in 0 10; do
 done
 has_steps both "10 20"
 
-included=()
 # program CODE ARGUMENTS...: the launcher cannot tell that this command trains.
-program() { launch "$1" "${hosts[@]}" "${included[@]}" sh -c 'exec "$0" train "$@"' $home/venv/bin/tally "${@:2}"; }
+program() {
+    launch "$1" "${hosts[@]}" sh -c 'exec "$0" train "$@"' $home/venv/bin/tally "${@:2}"
+    said 0 'conflict|WARNING: (deleted|new results)|not copied'
+}
 
-# A program continues a named checkpoint only in a new folder, whether or not the hosts get the whole run.
-for output in "" "--output run"; do
-    # shellcheck disable=SC2086 # an option and its value
-    program 2 --resume "$(at run 20)" --steps 40 $output
-    grep -q "or resume run for the newest" "$work/err" || fail "no reason: $(tail -n 20 "$work/err")"
+# A program's runs end as those of tally train do, whatever git ignores.
+echo '*.safetensors' >.gitignore
+cp -a run own
+launch 0 "${hosts[@]}" train --resume "$(at run 20)" --steps 60 --lr 0.002
+for step in 20 60; do
+    program 0 --resume "$(at own 20)" --steps 60 --lr 0.002
+    said 1 "resumed from step $step"
+    has_steps own "20 40 50 60"
 done
-has_steps run "20 30"
-program 0 --resume run --steps 40
-has_steps run "20 30 40"
-included=(--sync-include run)
-program 0 --resume "$(at run 20)" --steps 30 --output fork
-said 0 conflict
-said 1 "resumed from step 20"
-diff -r -x manifest.json {"$(at fork 30)","$(at run 30)"} || fail "the fork has another checkpoint"
+has_steps own/abandoned-2 30
+has_history own
+diff -r -x '*.json' -x '*.jsonl' -x tensorboard run own || fail "the program has left other files than tally train"
+program 0 --resume "$(at own 40)" --steps 60 --output fork
+said 1 "resumed from step 40"
+diff -r -x manifest.json {"$(at fork 60)","$(at run 60)"} || fail "the fork has another checkpoint"
 has_history fork
+
+# No argument names this run, and git ignores it.  The launching host trains too.
+echo 'hidden' >.gitignore
+for steps in 10 50; do
+    launch 0 --host desk,a -n 2 --mca mpi_yield_when_idle 1 sh -c 'exec "$0" train --output hidden --resume hidden "$@"' \
+        $home/venv/bin/tally "${training[@]}" --steps $steps
+    said 0 conflict
+done
+said 1 "resumed from step 10"
+has_steps hidden "30 40 50"
+
+launch 0 --elastic "${hosts[@]}" sh -c 'exec "$0" train "$@"' $home/venv/bin/tally --resume "$(at hidden 30)" --steps 70
+said 0 conflict
+has_steps hidden "30 50 60 70"
+has_steps hidden/abandoned-1 "40 50"
+
+# A program may replace its run.
+launch 0 "${hosts[@]}" sh -c 'rm -r fork; exec "$0" train "$@"' $home/venv/bin/tally "${training[@]}" --steps 10 --output fork
+said 0 conflict
+has_steps fork 10
 
 # Without --sync, rank 0 of an elastic job gets the checkpoint and the earlier metrics from the host that has them.
 for host in a b; do
@@ -64,7 +87,7 @@ for host in a b; do
 done
 cp -r run "$work/b/alice/project"
 chown -R 4002 "$work/b/alice"
-alice tally launch --elastic "${hosts[@]}" --interface eth0 train --resume "$(at run 20)" --steps 30 --output moved \
+alice tally launch --elastic "${hosts[@]}" --interface eth0 train --resume "$(at run 40)" --steps 50 --output moved \
     >"$work/out" 2>"$work/err" || fail "no elastic fork: $(tail -n 20 "$work/err")"
 has_history "$work/a/alice/project/moved"
 finish

@@ -152,6 +152,22 @@ tally_status record_add(const sync_record *r, const char *name, const char *valu
     return append(r, &line);
 }
 
+const char *record_run_field(const sync_record *r, const char *kind, const char *folder,
+                             char name[RUN_FIELD_BYTES])
+{
+    return run_field(kind, folder, record_text(r, "folder"), name);
+}
+
+tally_status record_add_run(const sync_record *r, const char *kind, const char *folder)
+{
+    char name[RUN_FIELD_BYTES], text[RUN_STATE_BYTES];
+    run_state state;
+
+    TALLY_TRY(run_state_read(&state, folder));
+    return record_add(r, record_run_field(r, kind, folder, name),
+                      run_state_print(state, text));
+}
+
 /* hosts/ names all hosts with a cache, for --sync-cache. */
 tally_status record_add_host(const sync_record *r, const char *name)
 {

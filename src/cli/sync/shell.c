@@ -233,7 +233,7 @@ void sync_rank_command(command_line *c, bool trains)
         c,
         "export TALLY_SYNC_RANK=%s; "
         "%s[ -z \"$TALLY_SYNC_ROOT\" ] || exec \"$TALLY_SYNC_PROGRAM\" launch --sync-rank \"$@\"; cd \"$0\" && exec \"$@\"",
-        trains ? "train" : "program",
+        trains ? "train" : "other",
         getenv(ELASTIC_LAUNCH)
             ? "[ -n \"$TALLY_SYNC_ROOT\" ] || eval \"$" LOCAL_PROLOGUE "\"; "
             : "");

@@ -1,6 +1,7 @@
 /* arguments.c — finds the paths and patterns in a command's arguments. */
 
 #include "cli/sync/contents/contents.h"
+#include "run/checkpoint/rewind/location.h"
 
 #include <glob.h>
 #include <stdlib.h>
@@ -70,6 +71,17 @@ static tally_status add_pattern(sync_inputs *in, const char *pattern)
 
 /* ---- paths ---- */
 
+/* To continue from a checkpoint, a program needs its run's metrics.  A repeated command needs the newest
+ * checkpoint, and the one that it names may be gone by then. */
+static tally_status add_run_of_checkpoint(sync_inputs *in, const char *path)
+{
+    char run[TALLY_PATH_MOST], name[TALLY_PATH_MOST];
+
+    if (in->is_tally || !location_find_run(path, run, name, &(tally_status){TALLY_OK}))
+        return TALLY_OK;
+    return sync_named_add(in, run, MEANING_PATH);
+}
+
 /* The option or key to which a text belongs. */
 typedef struct owner {
     char name[64];
@@ -88,6 +100,7 @@ static tally_status add_if_path(sync_inputs *in, const char *text, size_t n,
     const sync_meaning meaning = sync_meaning_of(path, o->name, o->is_first);
 
     if (meaning == MEANING_WORD) return TALLY_OK;
+    TALLY_TRY(add_run_of_checkpoint(in, path));
     if (disk_has_type(path, S_IFREG) || disk_has_type(path, S_IFDIR))
         return sync_named_add(in, path, meaning);
     return word_matches(path, "*[*?]*.* *?/*[*?]* *?/*[[]*] *?/*[[]*]*.* *{*,*}*")

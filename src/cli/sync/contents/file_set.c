@@ -7,6 +7,7 @@
 
 #include "data/io/file_name.h"
 #include "data/rows/files.h"
+#include "run/checkpoint/rewind/location.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -141,11 +142,17 @@ static tally_status read_folder(walk *w, const char *folder)
 
     TALLY_TRY(disk_list(&names, folder));
     if (names.count) TALLY_TRY(exclusion_enter(&w->set->rules, folder, w->scope));
+    /* Without the files that git ignores, a checkpoint would arrive damaged. */
+    const bool is_checkpoint =
+        w->scope == SCOPE_PROJECT &&
+        location_is_checkpoint(folder, &(tally_status){TALLY_OK});
+
     for (int i = 0; i < names.count; i++) {
         TALLY_TRY(tally_path(path, "%s/%s", folder, names.at[i]->d_name));
         TALLY_TRY(disk_inspect(path, &e, target));
         if (e.type == SYNC_ABSENT) continue;
-        const sync_exclusion reason = exclusion_of(&w->set->rules, &e, w->scope);
+        const sync_exclusion reason =
+            exclusion_of(&w->set->rules, &e, is_checkpoint ? SCOPE_VISIBLE : w->scope);
 
         TALLY_TRY(reason ? exclude(w->set, &e, reason) : include(w, &e));
         if (!reason && e.type == SYNC_LINK) TALLY_TRY(follow_link(w, path));
@@ -182,18 +189,34 @@ tally_status file_set_add(file_set *set, const char *path, sync_scope scope)
     return status;
 }
 
+bool path_holds_working_directory(const char *real)
+{
+    char here[TALLY_PATH_MOST];
+
+    return realpath(".", here) && path_is_within(here, real);
+}
+
+bool path_is_separate_run(const char *real)
+{
+    return disk_has(real, ".") && location_is_run(real, &(tally_status){TALLY_OK}) &&
+           !path_holds_working_directory(real);
+}
+
 tally_status file_set_add_optional(file_set *set, const char *real)
 {
     char path[TALLY_PATH_MOST], target[TALLY_PATH_MOST];
     sync_entry e;
+    const bool is_run = path_is_separate_run(real);
 
-    if (manifest_find(&set->manifest, real) || access(real, R_OK) != 0) return TALLY_OK;
+    if ((!is_run && manifest_find(&set->manifest, real)) || access(real, R_OK) != 0)
+        return TALLY_OK;
     TALLY_TRY(tally_path(path, "%s", real));
     do {
         if (disk_inspect(path, &e, target) ||
             exclusion_of(&set->rules, &e, SCOPE_VISIBLE))
             return TALLY_OK;
     } while (path_to_parent(path) && !json_object_get(set->scopes, path));
+    if (is_run) return file_set_add(set, real, SCOPE_ARGUMENT);
     return disk_has(real, ".") ? file_set_add_empty(set, real)
                                : file_set_add(set, real, SCOPE_PROJECT);
 }

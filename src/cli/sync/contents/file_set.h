@@ -17,7 +17,13 @@ typedef struct file_set {
 /* Adds a file, or a folder with what it contains or links to. */
 tally_status file_set_add(file_set *set, const char *path, sync_scope scope);
 
-/* Adds a file or link, if it exists and neither it nor one of its folders is excluded in SCOPE_VISIBLE. */
+bool path_holds_working_directory(const char *real);
+
+/* Whether it is a run folder that does not hold the working directory. */
+bool path_is_separate_run(const char *real);
+
+/* Adds a file, a link or a whole run, if it exists and neither it nor one of its folders is excluded in
+ * SCOPE_VISIBLE. */
 tally_status file_set_add_optional(file_set *set, const char *real);
 
 /* Adds only the folders and links that lead to a path, which need not exist. */

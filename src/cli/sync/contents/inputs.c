@@ -82,7 +82,6 @@ static tally_status read_training(sync_inputs *in)
         CLI_PLUGIN_FLAG,
         CLI_LAST_FLAGS(&help),
     };
-    char here[TALLY_PATH_MOST];
 
     TALLY_TRY(read_arguments(in, "tally train", flags));
     if (help)
@@ -101,7 +100,7 @@ static tally_status read_training(sync_inputs *in)
             &in->run, true));
     TALLY_TRY(location_check_folder(folder));
     TALLY_TRY(file_set_add_parents(&in->files, folder, in->folder));
-    if (realpath(".", here) && path_is_within(here, in->folder))
+    if (path_holds_working_directory(in->folder))
         return TALLY_FAIL(
             OPTION,
             "with --sync the run folder %s cannot contain the working directory",

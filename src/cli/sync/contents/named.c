@@ -6,13 +6,12 @@
  *     the folder has other files too, and the ignored ones are not in a format of data
  *     the folder holds the working directory; it is then refused only as the path of data
  *
- * Credentials stay here.  If one might be a part of the data, the launch is refused too. */
+ * A run folder is always whole.  Credentials stay here.  If one might be a part of the data, the launch is refused too. */
 
 #include "cli/sync/contents/contents.h"
 #include "data/messages/advice.h"
 #include "model/pretrained/hub/hub.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 static const char data_formats[] =
@@ -23,13 +22,6 @@ static const char data_formats[] =
 
 /* They do not make a folder one of code. */
 static const char notes[] = ".* README* LICENSE* *.dvc";
-
-static bool holds_working_directory(const char *real)
-{
-    char here[TALLY_PATH_MOST];
-
-    return realpath(".", here) && path_is_within(here, real);
-}
 
 static bool is_data(const char *path)
 {
@@ -62,6 +54,8 @@ tally_status sync_named_add(sync_inputs *in, const char *path, sync_meaning mean
 
     /* The hosts may have their own copy. */
     if (!in->is_tally && reason == EXCLUDED_BY_USER) return TALLY_OK;
+    if (!in->is_tally && path_is_separate_run(real))
+        return file_set_add(&in->files, path, SCOPE_ARGUMENT);
     if (meaning == MEANING_UNKNOWN && reason == EXCLUDED_TOOL) return TALLY_OK;
     if (in->is_tally && meaning == MEANING_UNKNOWN && reason != EXCLUDED_CREDENTIAL)
         meaning = MEANING_PATH;
@@ -71,7 +65,7 @@ tally_status sync_named_add(sync_inputs *in, const char *path, sync_meaning mean
         json_object_set_new_nocheck(in->named, real, json_integer(meaning));
     if (meaning == MEANING_UNKNOWN && e.type == SYNC_FILE) return TALLY_OK;
     /* Tally reads a folder as data, a model or a run, but the project has more than those. */
-    const bool is_whole = in->is_tally && !holds_working_directory(real);
+    const bool is_whole = in->is_tally && !path_holds_working_directory(real);
 
     TALLY_TRY(file_set_add(&in->files, path, is_whole ? SCOPE_NAMED : SCOPE_PROJECT));
     return add_hub_refs(&in->files, path);
@@ -204,7 +198,7 @@ static tally_status complete(sync_inputs *in, const char *real, sync_meaning mea
     if (!disk_has(real, "."))
         return meaning == MEANING_UNKNOWN ? add_guessed_file(&in->files, real)
                                           : TALLY_OK;
-    if (holds_working_directory(real))
+    if (path_holds_working_directory(real))
         return meaning == MEANING_DATA ? check_project(&in->files, real) : TALLY_OK;
     return in->is_tally ? check_excluded(&in->files, real)
                         : complete_folder(&in->files, real, meaning);

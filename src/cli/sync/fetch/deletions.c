@@ -14,8 +14,7 @@ static bool is_new(const sync_merge *m, const sync_source *s, const sync_entry *
 {
     const sync_entry *base = manifest_find(&s->base, e->path);
 
-    return (!base || base->type != e->type) &&
-           !path_is_within(e->path, record_text(m->record, "folder"));
+    return (!base || base->type != e->type) && !merge_is_run_file(m, e->path);
 }
 
 /* The new results and their folders, without the working directory and the folders above it. */
@@ -61,11 +60,14 @@ static void remove_deleted(sync_merge *m, sync_source *s, const json_t *renewed,
 {
     for (size_t i = s->deleted.count; i-- > 0;) {
         const sync_entry *e = &s->deleted.at[i];
-        const bool removes = m->ending->is_elastic || is_superseded(s, e, renewed);
+        const bool is_of_run = merge_is_run_file(m, e->path);
+        const bool removes =
+            is_of_run || m->ending->is_elastic || is_superseded(s, e, renewed);
 
         if (!is_in_place(e)) continue;
         if (removes)
             source_check(s, journal_set_version(&m->journal, e->path, e->path));
+        if (is_of_run) continue; /* run_folder.c decides */
         if (e->type == SYNC_FOLDER) {
             if (removes) rmdir(e->path);
         } else if (!removes || !merge_is_present(e, e->path) ||

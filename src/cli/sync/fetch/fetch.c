@@ -2,7 +2,7 @@
  *
  *     collect     each host lists what differs from its manifest
  *     download    each distinct content once, to a staging folder, where it is verified
- *     merge       run_folder.c, deletions.c and merge.c
+ *     merge       deletions.c, run_folder.c and merge.c
  *     release     a host removes the job's folder once all its results are on disk here
  *
  * It may be interrupted anywhere, and then repeated. */
@@ -55,7 +55,6 @@ static tally_status read_entries(const json_t *replies, const char *name,
 
 static tally_status read_list(sync_merge *m, sync_source *s)
 {
-    SCOPED_MANIFEST listed = {0};
     char path[TALLY_PATH_MOST];
 
     TALLY_TRY(tally_path(path, "%s/replies.%td", m->record->path, s - m->sources));
@@ -72,13 +71,12 @@ static tally_status read_list(sync_merge *m, sync_source *s)
     s->leader->is_busy |= *fields_last(s->replies, "busy") != '\0';
     if (s->leader != s) return TALLY_OK;
     s->disk = XXH3_64bits(disk, strlen(disk));
-    TALLY_TRY(read_entries(s->replies, "result", &listed));
+    TALLY_TRY(read_entries(s->replies, "result", &s->listed));
     TALLY_TRY(read_entries(s->replies, "base", &s->base));
     TALLY_TRY(read_entries(s->replies, "deleted", &s->deleted));
-    if (listed.count != fields_number(s->replies, "count"))
+    if (s->listed.count != fields_number(s->replies, "count"))
         return TALLY_FAIL(NETWORK, "its list of results is incomplete");
-    s->run = run_state_parse(fields_last(s->replies, "run"));
-    return merge_select(s, &listed, record_text(m->record, "folder"));
+    return TALLY_OK;
 }
 
 /* ---- download ---- */
@@ -177,6 +175,12 @@ static tally_status remember_results(const sync_merge *m)
                 TALLY_TRY(manifest_put(&all, e));
         }
     }
+    for (size_t i = 0; i < m->runs.count; i++) {
+        const sync_entry run = {
+            .path = m->runs.words[i], .target = "", .type = SYNC_FOLDER};
+
+        TALLY_TRY(manifest_put(&all, &run));
+    }
     return all.count ? manifest_write(&all, path) : TALLY_OK;
 }
 
@@ -195,8 +199,9 @@ static tally_status merge(sync_merge *m)
 
     TALLY_TRY(sync_lock_merge(&lock, true));
     TALLY_TRY(journal_read(&m->journal, m->record));
-    TALLY_TRY(merge_run(m));
     merge_deletions(m);
+    for (size_t i = 0; i < m->runs.count; i++)
+        TALLY_TRY(merge_run(m, m->runs.words[i]));
     EACH_SOURCE(s, m)
     {
         if (!s->has_failed) merge_files(m, s);
@@ -251,6 +256,10 @@ static tally_status fetch_all(sync_merge *m, const command_line *hosts)
         s->is_required =
             !m->ending->required || command_has_word(m->ending->required, s->host);
         if (!s->has_failed) source_check(s, read_list(m, s));
+    }
+    TALLY_TRY(merge_select(m));
+    EACH_SOURCE(s, m)
+    {
         if (!s->has_failed) source_check(s, download(m, s));
     }
     TALLY_TRY(merge(m));
@@ -299,9 +308,11 @@ tally_status sync_fetch(sync_record *r, const sync_ending *ending)
 
     if (*m.staging) disk_remove(m.staging);
     journal_close(&m.journal);
+    command_close(&m.runs);
     EACH_SOURCE(s, &m)
     {
         json_decref(s->replies);
+        manifest_close(&s->listed);
         manifest_close(&s->results);
         manifest_close(&s->base);
         manifest_close(&s->deleted);

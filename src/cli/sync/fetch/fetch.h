@@ -17,7 +17,6 @@ typedef struct sync_ending {
     /* required: the hosts without which the fetch fails; NULL: all. */
     const command_line *required;
     const char *first; /* the host of rank 0, or NULL */
-    uint64_t keep;     /* --keep, if the last checkpoint is complete; else 0 */
     bool has_failed;
     bool is_elastic; /* every deletion takes effect, as on a shared disk */
     sync_moment moment;

@@ -78,9 +78,7 @@ static bool release_path(sync_merge *m, const sync_source *s, const sync_entry *
     if ((!base || base->type == SYNC_FOLDER || !merge_is_present(base, path)) &&
         !has_earlier_result(s, path))
         return false;
-    if (path_is_within(e->path, record_text(m->record, "folder")) ||
-        !backup_keep(m, path, false))
-        return true;
+    if (merge_is_run_file(m, e->path) || !backup_keep(m, path, false)) return true;
     sync_say("WARNING: cannot keep a backup of %s: %s", path, tally_error_sentence());
     return false;
 }
@@ -160,20 +158,23 @@ tally_status merge_entry(sync_merge *m, const sync_source *s, const sync_entry *
     return status || m->written > MAX_FSYNCS ? status : tally_directory_sync(parent);
 }
 
+tally_status merge_record(sync_merge *m, const sync_source *s, const sync_entry *e,
+                          const char *path)
+{
+    return journal_add(&m->journal, e, manifest_find(&s->base, e->path), s->disk, path);
+}
+
 void merge_files(sync_merge *m, sync_source *s)
 {
     char path[TALLY_PATH_MOST];
 
     EACH_ENTRY(e, &s->results)
     {
-        if (path_is_within(e->path, record_text(m->record, "folder"))) continue;
+        if (run_of_path(&m->runs, e->path)) continue;
         snprintf(path, sizeof path, "%s", e->path);
         const tally_status status = merge_entry(m, s, e, false, path);
 
-        source_check(s, status ? status
-                               : journal_add(&m->journal, e,
-                                             manifest_find(&s->base, e->path), s->disk,
-                                             path));
+        source_check(s, status ? status : merge_record(m, s, e, path));
     }
 }
 

@@ -11,16 +11,17 @@
 typedef struct sync_source {
     const char *host;
     json_t *replies;
-    sync_manifest results;
-    sync_manifest base; /* what the job has started from at and beside those paths */
+    sync_manifest listed;  /* its changes, and all files of its changed runs */
+    sync_manifest results; /* those that are fetched */
+    sync_manifest base;    /* what the job has started from at and beside those paths */
     sync_manifest deleted;
-    run_state run;
+    run_state run; /* of the run folder that is being merged */
     uint64_t disk; /* identifies the folder */
     const sync_journal *journal;
     /* leader: the first host that shares the folder; it has the results. */
     struct sync_source *leader;
     bool is_busy; /* processes of the job are still running */
-    bool has_run; /* it has changed the run folder */
+    bool has_run; /* it has changed that run folder */
     bool is_required, has_failed;
 } sync_source;
 
@@ -36,7 +37,8 @@ typedef struct sync_merge {
     char staging[TALLY_PATH_MOST]; /* has the content of each result, under its hash */
     sync_source *sources;          /* that of rank 0 is first */
     size_t count;
-    json_t *staged; /* the hashes that have been verified */
+    command_line runs; /* the run folders among the results */
+    json_t *staged;    /* the hashes that have been verified */
     sync_journal journal;
     size_t written;                /* files */
     char backups[TALLY_PATH_MOST]; /* the job's folder of backup.c, or "" */
@@ -73,7 +75,11 @@ tally_status merge_name_conflict(const sync_source *s, const sync_entry *e,
 tally_status merge_entry(sync_merge *m, const sync_source *s, const sync_entry *e,
                          bool may_replace, char path[TALLY_PATH_MOST]);
 
-/* All results outside of the run folder. */
+/* Notes in the journal that the result is at this path. */
+tally_status merge_record(sync_merge *m, const sync_source *s, const sync_entry *e,
+                          const char *path);
+
+/* All results outside of the run folders. */
 void merge_files(sync_merge *m, sync_source *s);
 
 /* Returns when all that was written is on disk. */
@@ -89,16 +95,31 @@ void backup_finish(const sync_merge *m);
 
 /* ---- deletions.c ---- */
 
-/* Handles what the job has deleted outside of the run folder, before merge_files. */
+/* Handles what the job has deleted, apart from the files of runs.  It comes before the other merges. */
 void merge_deletions(sync_merge *m);
+
+/* ---- runs.c ---- */
+
+/* Each launch writes these anew, and an elastic one keeps copies on several hosts. */
+#define RUN_RECORDS                                                                    \
+    "/manifest.json /metrics.jsonl /elastic.json /verdict.json /shards.csv"
+
+/* Fills m->runs and the results of each source, once all have their lists. */
+tally_status merge_select(sync_merge *m);
+
+/* checkpoint <- the one that has this path of the run folder.  Returns its manifest, or NULL. */
+const sync_entry *merge_find_checkpoint(const sync_manifest *m, const char *folder,
+                                        const char *path,
+                                        char checkpoint[TALLY_PATH_MOST]);
+
+/* Whether Tally manages the path, as a part of one of m->runs. */
+bool merge_is_run_file(const sync_merge *m, const char *path);
+
+/* Sets the source's run and has_run. */
+void source_choose_run(const sync_merge *m, sync_source *s, const char *folder);
 
 /* ---- run_folder.c ---- */
 
-/* Adds the files that are to be fetched to s->results, from a host's list of the whole run
- * folder. */
-tally_status merge_select(sync_source *s, const sync_manifest *listed,
-                          const char *folder);
-
-tally_status merge_run(sync_merge *m);
+tally_status merge_run(sync_merge *m, const char *folder);
 
 #endif

@@ -44,6 +44,13 @@ bool entry_equals(const sync_entry *a, const sync_entry *b)
            strcmp(a->target, b->target) == 0;
 }
 
+bool entry_is_unchanged(const sync_entry *e, const sync_manifest *m)
+{
+    const sync_entry *before = manifest_find(m, e->path);
+
+    return entry_equals(e, before) && (e->type != SYNC_FILE || e->mode == before->mode);
+}
+
 sync_entry *manifest_find(const sync_manifest *m, const char *path)
 {
     const json_t *number = json_object_get(m->index, path);

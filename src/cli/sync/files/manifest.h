@@ -64,6 +64,9 @@ tally_status manifest_write(const sync_manifest *m, const char *path);
 /* Whether both exist, with the same type and content. */
 bool entry_equals(const sync_entry *a, const sync_entry *b);
 
+/* Whether the manifest has the entry, with the same content and mode. */
+bool entry_is_unchanged(const sync_entry *e, const sync_manifest *m);
+
 /* Appends a text with the escapes of printf %b in place of blanks, control characters, and what
  * any login shell interprets within single quotes. */
 void sync_escape(tally_strbuf *to, const char *text);

@@ -3,14 +3,15 @@
 #include "cli/sync/files/run_state.h"
 
 #include "base/system/directory.h"
-#include "cli/launch/words.h"
 #include "cli/sync/files/disk.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/description.h"
+#include "run/checkpoint/rewind/location.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <xxhash.h>
 
 tally_status run_state_read(run_state *s, const char *folder)
 {
@@ -54,6 +55,40 @@ const char *run_state_print(run_state s, char text[RUN_STATE_BYTES])
     snprintf(text, RUN_STATE_BYTES, "%" PRIu64 " %" PRIu64 " %" PRIu64 " %s", s.id,
              s.step, s.metrics_bytes, s.metrics_hash);
     return text;
+}
+
+static bool lists(const sync_manifest *m, const char *folder, const char *name)
+{
+    char path[TALLY_PATH_MOST];
+
+    return !tally_path(path, "%s/%s", folder, name) && manifest_find(m, path);
+}
+
+bool run_is_at(const sync_manifest *m, const sync_entry *e, const char *root)
+{
+    char path[TALLY_PATH_MOST];
+
+    if (e->type != SYNC_FOLDER) return false;
+    if (!lists(m, e->path, "manifest.json") && !lists(m, e->path, "checkpoints"))
+        return false;
+    return !tally_path(path, "%s%s", root, e->path) &&
+           location_is_run(path, &(tally_status){TALLY_OK});
+}
+
+const char *run_of_path(const command_line *runs, const char *path)
+{
+    for (size_t i = 0; i < runs->count; i++)
+        if (path_is_within(path, runs->words[i])) return runs->words[i];
+    return NULL;
+}
+
+const char *run_field(const char *kind, const char *folder, const char *own_folder,
+                      char name[RUN_FIELD_BYTES])
+{
+    if (strcmp(folder, own_folder) == 0) return kind;
+    snprintf(name, RUN_FIELD_BYTES, "%s:%016" PRIx64, kind,
+             (uint64_t)XXH3_64bits(folder, strlen(folder)));
+    return name;
 }
 
 bool run_file_is_private(const char *path, const char *folder)

@@ -179,13 +179,6 @@ static bool is_in_use(const job_folder *f)
 
 /* ---- update, collect and release ---- */
 
-static bool is_unchanged(const sync_entry *e, const sync_manifest *m)
-{
-    const sync_entry *before = manifest_find(m, e->path);
-
-    return entry_equals(e, before) && (e->type != SYNC_FILE || e->mode == before->mode);
-}
-
 /* Removes what differs from the manifest, unless it has yet to be fetched.  *kept <- the rest of the base. */
 static tally_status remove_outdated(const job_folder *f, const sync_manifest *wanted,
                                     sync_manifest *kept)
@@ -197,7 +190,7 @@ static tally_status remove_outdated(const job_folder *f, const sync_manifest *wa
 
         TALLY_TRY(tally_path(path, "%s%s", f->root, e->path));
         if (!entry_equals(e, manifest_find(wanted, e->path)) &&
-            is_unchanged(e, &f->base) && remove(path) == 0)
+            entry_is_unchanged(e, &f->base) && remove(path) == 0)
             e->type = SYNC_ABSENT;
     }
     EACH_ENTRY(e, &f->base)
@@ -287,11 +280,24 @@ static void reply_base(const job_folder *f, const json_t *folders)
     }
 }
 
+static tally_status reply_run(const job_folder *f, const char *folder)
+{
+    char path[TALLY_PATH_MOST], name[RUN_FIELD_BYTES], text[RUN_STATE_BYTES];
+    run_state run;
+
+    TALLY_TRY(tally_path(path, "%s%s", f->root, folder));
+    TALLY_TRY(run_state_read(&run, path));
+    reply("run_folder", folder);
+    reply(run_field("run", folder, f->run, name), run_state_print(run, text));
+    return TALLY_OK;
+}
+
 /* It succeeds on a full disk too. */
 static tally_status collect(job_folder *f, const char *action)
 {
     const double deadline = tally_running_seconds() + exit_seconds;
-    char text[TALLY_PATH_MOST], state[RUN_STATE_BYTES];
+    char text[TALLY_PATH_MOST];
+    SCOPED_COMMAND runs = {0};
     json_auto_t *folders = json_object();
     size_t count = 0;
     bool is_busy = true;
@@ -304,9 +310,10 @@ static tally_status collect(job_folder *f, const char *action)
     TALLY_TRY(f->defers_hashes ? offer_results(f, strcmp(action, "offer-closed") == 0)
                                : job_folder_scan(f));
     if (manifest_write(&f->current, f->listed_path)) unlink(f->listed_path);
+    TALLY_TRY(job_folder_find_runs(f, &runs));
     EACH_ENTRY(e, &f->current)
     {
-        if (is_unchanged(e, &f->base) && !path_is_within(e->path, f->run)) continue;
+        if (entry_is_unchanged(e, &f->base) && !run_of_path(&runs, e->path)) continue;
         reply_entry("result", e);
         json_object_set_new_nocheck(folders, parent_of(e, text), json_true());
         count++;
@@ -315,12 +322,8 @@ static tally_status collect(job_folder *f, const char *action)
     snprintf(text, sizeof text, "%zu", count);
     reply("count", text);
     reply("digest", digest(&f->current, text));
-    if (!*f->run) return TALLY_OK;
-    run_state run;
-
-    TALLY_TRY(tally_path(text, "%s%s", f->root, f->run));
-    TALLY_TRY(run_state_read(&run, text));
-    reply("run", run_state_print(run, state));
+    for (size_t i = 0; i < runs.count; i++)
+        TALLY_TRY(reply_run(f, runs.words[i]));
     return TALLY_OK;
 }
 
@@ -345,7 +348,8 @@ static tally_status release(job_folder *f, const char *fetched, bool may_remove)
     EACH_ENTRY(e, &f->current)
     {
         TALLY_TRY(tally_path(path, "%s%s", f->root, e->path));
-        if (e->type == SYNC_FILE && is_unchanged(e, &f->base)) store_check_in(e, path);
+        if (e->type == SYNC_FILE && entry_is_unchanged(e, &f->base))
+            store_check_in(e, path);
     }
     disk_remove(f->root);
     return store_collect_garbage();

@@ -106,8 +106,7 @@ static tally_status offer_all(job_folder *f, const json_t *open_files,
     EACH_ENTRY(e, &all)
     {
         const sync_entry *before = manifest_find(&f->base, e->path);
-        bool is_complete = e->type != SYNC_FILE || (before && entry_equals(e, before) &&
-                                                    e->mode == before->mode);
+        bool is_complete = e->type != SYNC_FILE || entry_is_unchanged(e, &f->base);
 
         TALLY_TRY(tally_path(path, "%s%s", f->root, e->path));
         if (!is_complete && !json_object_get(open_files, path)) {

@@ -2,7 +2,6 @@
 
 #include "cli/sync/host/scan.h"
 
-#include "cli/launch/words.h"
 #include "cli/sync/files/run_state.h"
 
 #include <string.h>
@@ -83,6 +82,30 @@ tally_status job_folder_scan(job_folder *f)
         if (f->current.at[i].type == SYNC_FOLDER)
             TALLY_TRY(scan_folder(f, f->current.at[i].path));
     return f->own.count ? drop_own(f) : TALLY_OK;
+}
+
+static bool has_changes(const job_folder *f, const char *folder)
+{
+    EACH_ENTRY(e, &f->current)
+    {
+        if (e->type != SYNC_FOLDER && path_is_within(e->path, folder) &&
+            !entry_equals(e, manifest_find(&f->base, e->path)))
+            return true;
+    }
+    return false;
+}
+
+/* A run in another, such as abandoned-1, is a part of that one. */
+tally_status job_folder_find_runs(const job_folder *f, command_line *runs)
+{
+    if (*f->run) command_add(runs, "%s", f->run);
+    EACH_ENTRY(e, &f->current)
+    {
+        if (!*f->run && run_is_at(&f->current, e, f->root) &&
+            !run_of_path(runs, e->path) && has_changes(f, e->path))
+            command_add(runs, "%s", e->path);
+    }
+    return tally_arena_check(&runs->memory, "the run folders");
 }
 
 tally_status job_folder_note_own(job_folder *f, const char *place)

@@ -3,6 +3,7 @@
 #ifndef TALLY_CLI_SYNC_HOST_SCAN_H
 #define TALLY_CLI_SYNC_HOST_SCAN_H
 
+#include "cli/launch/words.h"
 #include "cli/sync/files/disk.h"
 
 typedef struct job_folder {
@@ -19,6 +20,9 @@ typedef struct job_folder {
 
 /* Reads the stored manifests, and fills f->current. */
 tally_status job_folder_scan(job_folder *f);
+
+/* runs <- the run folder of tally train, or else those in f->current that the job has changed. */
+tally_status job_folder_find_runs(const job_folder *f, command_line *runs);
 
 /* Notes that whatever was not sent below this path is the host's own. */
 tally_status job_folder_note_own(job_folder *f, const char *place);
