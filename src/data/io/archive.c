@@ -3,7 +3,10 @@
  *     file -> [gzip.c, or libarchive's other filters] -> libarchive's formats
  *
  * Decompression is a stage of its own for two reasons: libarchive does not verify gzip's CRC-32,
- * and it stops at the end of a tar archive, before the checksum of any compression. */
+ * and it stops at the end of a tar archive, before the checksum of any compression.
+ *
+ * Its filters of bzip2, LZ4 and LZMA may also end before the file does, without an error.  What
+ * they leave must be another stream, or the zeros with which tar fills its last block. */
 
 #include "data/io/archive.h"
 
@@ -27,7 +30,9 @@ typedef struct archive_input {
     int file;
     tally_gzip *gzip;
     struct archive *filters;
+    uint64_t start; /* the byte of the file at which the filters began */
     uint64_t read_bytes, unpacked_bytes;
+    bool ended;          /* the filters have read the whole file */
     tally_status status; /* of the decompression; it has the message */
     uint8_t packed[BLOCK], unpacked[BLOCK];
 } input;
@@ -51,14 +56,68 @@ static tally_status read_packed(void *context, const uint8_t **bytes, size_t *co
     return TALLY_OK;
 }
 
+/* *is_compressed <- whether a stream begins at in->start. */
+static tally_status open_filters(input *in, bool *is_compressed)
+{
+    struct archive_entry *entry;
+
+    archive_read_free(in->filters);
+    in->filters = archive_read_new();
+    if (!in->filters) return TALLY_FAIL(MEMORY, "%s: no memory to unpack it", in->name);
+    archive_read_support_filter_xz(in->filters);
+    archive_read_support_filter_lzma(in->filters);
+    archive_read_support_filter_bzip2(in->filters);
+    archive_read_support_filter_zstd(in->filters);
+    archive_read_support_filter_lz4(in->filters);
+    archive_read_support_filter_compress(in->filters);
+    archive_read_support_format_raw(in->filters);
+    archive_read_support_format_empty(in->filters);
+    lseek(in->file, (off_t)in->start, SEEK_SET);
+    if (archive_read_open_fd(in->filters, in->file, BLOCK) != ARCHIVE_OK)
+        return fail(in, in->filters);
+    const int code = archive_read_next_header(in->filters, &entry);
+
+    if (code != ARCHIVE_OK && code != ARCHIVE_EOF) return fail(in, in->filters);
+    *is_compressed = archive_filter_count(in->filters) > 1;
+    return TALLY_OK;
+}
+
+/* The filters have ended.  Opens them on the rest of the file, or sets in->ended. */
+static tally_status next_stream(input *in)
+{
+    const uint8_t *rest = NULL;
+    size_t count = 0, zeros = 0;
+    bool is_compressed = false;
+
+    in->start = in->read_bytes;
+    do {
+        TALLY_TRY(read_packed(in, &rest, &count));
+        for (zeros = 0; zeros < count && rest[zeros] == 0;)
+            zeros++;
+    } while (count && zeros == count);
+    in->ended = count == 0;
+    if (in->ended) return TALLY_OK;
+    TALLY_TRY(open_filters(in, &is_compressed));
+    if (is_compressed) return TALLY_OK;
+    return TALLY_FAIL(FORMAT,
+                      "%s is damaged: its compressed data ends near byte %llu, before "
+                      "the file does",
+                      in->name, (unsigned long long)in->start);
+}
+
 static tally_status decompress(input *in, size_t *count)
 {
     if (in->gzip) return tally_gzip_read(in->gzip, in->unpacked, BLOCK, count);
-    const la_ssize_t n = archive_read_data(in->filters, in->unpacked, BLOCK);
+    for (*count = 0; *count == 0 && !in->ended;) {
+        const la_ssize_t n = archive_format(in->filters) == ARCHIVE_FORMAT_EMPTY
+                                 ? 0
+                                 : archive_read_data(in->filters, in->unpacked, BLOCK);
 
-    if (n < 0) return fail(in, in->filters);
-    in->unpacked_bytes += *count = (size_t)n;
-    in->read_bytes = (uint64_t)archive_filter_bytes(in->filters, -1);
+        if (n < 0) return fail(in, in->filters);
+        in->unpacked_bytes += *count = (size_t)n;
+        in->read_bytes = in->start + (uint64_t)archive_filter_bytes(in->filters, -1);
+        if (n == 0) TALLY_TRY(next_stream(in));
+    }
     return tally_unpack_check(in->name, in->read_bytes, in->unpacked_bytes);
 }
 
@@ -76,7 +135,6 @@ static la_ssize_t read_unpacked(struct archive *members, void *context,
 
 static tally_status open_decompression(input *in, bool *is_compressed)
 {
-    struct archive_entry *entry;
     const uint8_t *first = NULL;
     size_t count = 0;
 
@@ -84,18 +142,7 @@ static tally_status open_decompression(input *in, bool *is_compressed)
     *is_compressed = tally_file_type_of(first, count).kind == TALLY_FILE_GZIP;
     if (*is_compressed)
         return tally_gzip_open(&in->gzip, in->name, first, count, read_packed, in);
-    archive_read_support_filter_xz(in->filters);
-    archive_read_support_filter_lzma(in->filters);
-    archive_read_support_filter_bzip2(in->filters);
-    archive_read_support_filter_zstd(in->filters);
-    archive_read_support_filter_lz4(in->filters);
-    archive_read_support_filter_compress(in->filters);
-    archive_read_support_format_raw(in->filters);
-    lseek(in->file, 0, SEEK_SET);
-    if (archive_read_open_fd(in->filters, in->file, BLOCK) != ARCHIVE_OK ||
-        archive_read_next_header(in->filters, &entry) != ARCHIVE_OK)
-        return fail(in, in->filters);
-    *is_compressed = archive_filter_count(in->filters) > 1;
+    TALLY_TRY(open_filters(in, is_compressed));
     if (!*is_compressed) lseek(in->file, 0, SEEK_SET);
     return TALLY_OK;
 }
@@ -107,8 +154,7 @@ tally_status tally_archive_open(tally_archive *a, int file, const char *name,
     a->members = archive_read_new();
     input *in = a->input = tally_allocate(1, sizeof *in);
 
-    if (in) in->filters = archive_read_new();
-    if (!in || !in->filters || !a->members)
+    if (!in || !a->members)
         return TALLY_FAIL(MEMORY, "%s: no memory to unpack it", name);
     in->name = name;
     in->file = file;
