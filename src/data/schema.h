@@ -69,6 +69,8 @@ typedef struct tally_schema {
     bool named; /* the file has a header; otherwise columns match by position */
     bool exact; /* cells are literal: no trimming, no NA */
     bool fills; /* impute missing values; otherwise drop their rows */
+    /* total_words: those that rows of training start with: tabular/csv/totals.c. */
+    unsigned total_words;
     /* Restrictions that a stored model was trained with; an inferred schema has none. */
     bool has_text_cells;     /* declared types and time zones are ignored */
     bool has_verbatim_lists; /* each spelling of a list is a category of its own */

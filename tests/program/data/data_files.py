@@ -187,6 +187,56 @@ def check_checksums():
             assert path in train(data, kind, "--steps", 1, code=4).stderr
 
 
+def check_later_streams():
+    """Each stream of a file is read, or the file is refused."""
+    def lz4(data):  # a frame with one stored block
+        block = struct.pack("<I", len(data) | 1 << 31) + data if data else b""
+        return bytes.fromhex("04224d18604082") + block + bytes(4)
+
+    def zstd(data):  # likewise
+        return bytes.fromhex("28b52ffd0050") + (len(data) << 3 | 1).to_bytes(3, "little") + data
+
+    state = draw.getstate()
+    first, second = rows(), rows().partition(b"\n")[2]
+    draw.setstate(state)
+    for extension, compress in [("gz", gzip.compress), ("bz2", bz2.compress), ("xz", lzma.compress), ("lz4", lz4),
+                                ("zst", zstd), ("lzma", lambda data: lzma.compress(data, lzma.FORMAT_ALONE))]:
+        path, later = f"streams.csv.{extension}", compress(second)
+        write(path, compress(first) + compress(b"") + later + bytes(0 if extension == "zst" else 512))
+        assert samples(path, TABLE) == 80, extension
+        for damaged in b"\xff" + later[1:], bytes(4) + later[4:], later[:5]:
+            write(path, compress(first) + damaged)
+            assert path in train(path, TABLE, "--steps", 1, code=4).stderr
+
+
+def check_totals():
+    """A last row that starts with Total is data if training has that value."""
+    def table(*regions):
+        return ("region,a,y\n" + "".join(f"{region},{i}.5,{i % 2}\n" for i, region in enumerate(regions))).encode()
+
+    def count_rows(model, text):
+        write("new.csv", text)
+        scores = json.loads(run("eval", model, "--test-data", "new.csv", "--json").stdout)
+        predicted = len(run("predict", model, "new.csv").stdout.splitlines()) - 1
+        assert scores["samples"] == predicted, (scores, predicted)
+        return predicted
+
+    usual = 4 * ["North", "South"]
+    write("regions/0.csv", table(*usual, "Total"))
+    write("regions/1.csv", table(*usual, "Total"))
+    assert samples("regions", TABLE) == 16
+    write("regions/1.csv", table("Total", *usual))
+    assert samples("regions", TABLE) == 18
+    train("regions", TABLE, "--steps", 1, "--output", "category")
+    assert count_rows("category", table(*usual, "Total")) == 9
+    assert count_rows("category", table(*usual, "Sum")) == 8
+    train("regions", TABLE, "--steps", 1, "--data.ignore", "region", "--output", "ignored")
+    assert count_rows("ignored", table(*usual, "Total")) == 9
+    write("second.csv", b"a,region,y\n1.5,Total,0\n2.5,North,1\n3.5,South,0\n4.5,Total,1\n")
+    train("second.csv", TABLE, "--steps", 1, "--validate", 0, "--output", "second-column")
+    assert count_rows("second-column", table(*usual, "Total")) == 9
+
+
 def check_decimal_marks():
     """With three decimals, most numbers could also have a thousands separator."""
     for separator in ",;":

@@ -453,8 +453,7 @@ static tally_status read_record(edge_reader *r)
     const size_t columns = tally_max(r->header.columns, r->file->dialect.columns);
 
     if (source == TALLY_ABSENT &&
-        (repeats_header(r) ||
-         (target == TALLY_ABSENT && tally_cell_is_one_of(c->cell, TALLY_TOTAL_WORDS))))
+        (repeats_header(r) || (target == TALLY_ABSENT && tally_total_word(c->cell))))
         return TALLY_OK;
     if (c->count < r->width || (c->count > columns && c->cell[columns].n))
         return TALLY_FAIL(FORMAT, "%s: line %zu has %zu field%s, expected %zu",

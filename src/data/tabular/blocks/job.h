@@ -38,6 +38,7 @@ typedef struct tally_table_plan {
     bool lacks_header;
     bool may_regress;      /* the rows decide whether the label is a number */
     bool has_vocabularies; /* otherwise all columns with many categories are hashed */
+    unsigned total_words;  /* as in tally_schema */
     size_t count;          /* columns, without the label */
     tally_column_plan column[]; /* the label comes last */
 } tally_table_plan;

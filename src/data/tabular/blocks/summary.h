@@ -16,7 +16,7 @@ typedef struct tally_unit_counts {
     uint64_t hash;
     uint64_t rows; /* before any are dropped */
     uint64_t lines, starts_file;
-    uint64_t unusable, totals;
+    uint64_t unusable, totals, total_words;
     tally_row_counts skipped;
 } tally_unit_counts;
 

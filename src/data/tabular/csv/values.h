@@ -65,6 +65,7 @@ typedef struct tally_csv_values {
     const char *path;               /* borrowed until close: the current file */
     size_t rows;
     bool totals;          /* a last row of totals was skipped */
+    unsigned total_words; /* that other rows start with: totals.c */
     size_t missing;       /* cells */
     size_t unknown;       /* cells with a category that training did not have */
     tally_csv_gaps *gaps; /* owned; by column of the schema, then of the label */
