@@ -67,8 +67,9 @@ def main(model, table):
     schema = json.loads(session.get_modelmeta().custom_metadata_map["schema"])
     rows = pandas.read_csv(table, dtype=str, keep_default_na=False)
     inputs = [list(encode(column, rows[column["name"]])) for column in schema["columns"] if "ignored" not in column]
-    outputs = session.run(None, {"columns": numpy.array(inputs, "float32").T})[0]
-    numpy.savetxt(sys.stdout, outputs, fmt="%.7g", delimiter=",")
+    dtype = "float64" if session.get_inputs()[0].type == "tensor(double)" else "float32"
+    outputs = session.run(None, {"columns": numpy.array(inputs, dtype).T})[0]
+    numpy.savetxt(sys.stdout, outputs, fmt="%s", delimiter=",")
 
 
 if __name__ == "__main__":

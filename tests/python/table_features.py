@@ -260,6 +260,26 @@ def check_date_spellings(rng):
     assert "day (date)" not in said and "dates of column" not in said, said
 
 
+def check_unix_times(rng):
+    """Float32 has steps of 128 seconds there, in a column and in the target."""
+    seconds = rng.integers(0, 200, 800)
+    table = pandas.DataFrame({"time": 1_700_000_000 + seconds, "kind": rng.choice(["a", "b"], 800),
+                              "x": np.where(seconds % 3, rng.normal(size=800), np.nan), "y": 1_600_000_000.5 + seconds})
+    example = os.path.dirname(__file__) + "/../../docs/example/onnx_table.py"
+    train(table, "--steps 50 --data.numbers time --output times")
+    expected = pandas.read_csv(io.StringIO(run("predict times test.csv").stdout)).predicted_y
+    run("export times -o model.onnx")
+    onnx.checker.check_model("model.onnx", full_check=True)
+    found = subprocess.check_output([sys.executable, example, "model.onnx", "test.csv"]).split()
+    assert expected.std() > 20
+    np.testing.assert_allclose(np.float64(found), expected, rtol=0, atol=1e-2)
+
+    train(table.assign(time=2024 + seconds // 150, y=seconds / 7), "--steps 1 --data.numbers time --output years")
+    run("export years -o model.onnx")
+    session = onnxruntime.InferenceSession("model.onnx")
+    assert session.get_inputs()[0].type == session.get_outputs()[0].type == "tensor(float)"
+
+
 def check_counts(rng):
     x = rng.normal(size=(3000, 2))
     y = rng.poisson(np.exp(3 + x[:, 0]))

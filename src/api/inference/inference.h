@@ -85,6 +85,12 @@ tally_status tally_inference_load(tally_inference *m, const tally_source *s);
 
 /* ---- info.c ---- */
 
+/* Whether 32-bit floats are too coarse for the numbers of a column, such as Unix times within an hour. */
+bool tally_column_needs_float64(const tally_column *c);
+
+/* Whether that holds for an input, so that an ONNX file takes all columns as float64. */
+bool tally_inference_needs_float64(const tally_inference *m);
+
 /* Fills m->info and m->encoding of a loaded model.  Returns TALLY_MEMORY. */
 tally_status tally_inference_fill_info(tally_inference *m);
 

@@ -6,6 +6,7 @@
 #include "model/tuning/tuning.h"
 #include "run/evaluation.h"
 
+#include <float.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -73,6 +74,22 @@ static tally_status encode_columns(tally_inference *m)
     m->info.column_count = used;
     m->info.columns = m->columns;
     return TALLY_OK;
+}
+
+/* The limit lets years pass.  Dates are whole hours, and levels are defined by their float. */
+bool tally_column_needs_float64(const tally_column *c)
+{
+    const double max_error = 0x1p-12 * c->by;
+
+    return c->kind == TALLY_NUMBER && !c->date.order && !c->has_levels &&
+           exp2(logb(c->from) - FLT_MANT_DIG) > max_error;
+}
+
+bool tally_inference_needs_float64(const tally_inference *m)
+{
+    for (size_t i = 0; i < m->info.column_count; i++)
+        if (tally_column_needs_float64(m->encoding[i].column)) return true;
+    return false;
 }
 
 tally_status tally_inference_check_encoding(const tally_inference *m)
@@ -237,8 +254,12 @@ bool tally_inference_number(const tally_inference *model, size_t column,
 
 const char *tally_inference_schema(tally_inference *model)
 {
-    if (!model->schema_text)
-        model->schema_text = json_dumps(model->schema, JSON_COMPACT);
+    if (model->schema_text) return model->schema_text;
+    json_auto_t *schema = json_copy(model->schema);
+
+    if (tally_inference_needs_float64(model))
+        json_object_set_new(schema, "onnx_input", json_string("float64"));
+    model->schema_text = json_dumps(schema, JSON_COMPACT);
     return model->schema_text;
 }
 

@@ -27,6 +27,28 @@ static bool fits_float(double x)
     return fabs(x) <= (double)FLT_MAX;
 }
 
+/* The part of `from` that is subtracted in float64. */
+static double offset_of(const tally_input_encoding *e)
+{
+    return e->column && tally_column_needs_float64(e->column) ? e->from : 0;
+}
+
+/* *x <- float64 columns without their offsets, which 32 bits then resolve. */
+static tally_status float64_input(const tally_inference *m, onnx_graph *g,
+                                  onnx_value *x)
+{
+    const tally_inference_array *in = &m->info.input;
+    TALLY_SCOPED double *offset = tally_allocate(in->size, sizeof *offset);
+
+    if (!offset) return TALLY_FAIL(MEMORY, "no memory for %zu columns", in->size);
+    for (size_t i = 0; i < in->size; i++)
+        offset[i] = offset_of(&m->encoding[i]);
+    *x = onnx_input(g, in->name, ONNX_DOUBLE, in->dimensions, in->shape);
+    *x = onnx_binary(g, "Sub", *x, onnx_doubles(g, in->size, offset));
+    *x = onnx_cast(g, *x, ONNX_FLOAT);
+    return TALLY_OK;
+}
+
 /* x <- (x - from) factor + rest.  `rest` corrects the rounding of `from` to 32 bits, which is
  * large compared with the standard deviation of a column such as a year. */
 static tally_status normalize(onnx_graph *g, const tally_input_encoding *e,
@@ -45,9 +67,11 @@ static tally_status normalize(onnx_graph *g, const tally_input_encoding *e,
     float *factor = from + count, *rest = factor + count;
 
     for (size_t i = 0; i < count; i++) {
-        from[i] = (float)e[i].from;
+        const double exact = e[i].from - offset_of(&e[i]);
+
+        from[i] = (float)exact;
         factor[i] = (float)(1 / e[i].by);
-        rest[i] = (float)(((double)from[i] - e[i].from) / e[i].by);
+        rest[i] = (float)(((double)from[i] - exact) / e[i].by);
     }
     *x = onnx_binary(g, "Sub", *x, onnx_constant(g, NULL, 1, &count, from));
     *x = onnx_binary(g, "Mul", *x, onnx_constant(g, NULL, 1, &count, factor));
@@ -137,8 +161,12 @@ static tally_status write_input(const tally_inference *m, onnx_graph *g,
     if (onnx_has_sparse_inputs(m)) return onnx_sparse_inputs(m, g, sparse);
     const size_t before = export_features_before_embedding(m);
 
-    *x = before ? padded_input(g, in, before)
-                : onnx_input(g, in->name, in->dimensions, in->shape);
+    if (before)
+        *x = padded_input(g, in, before);
+    else if (tally_inference_needs_float64(m))
+        TALLY_TRY(float64_input(m, g, x));
+    else
+        *x = onnx_input(g, in->name, ONNX_FLOAT, in->dimensions, in->shape);
     if (in->dimensions > 1)
         *x = onnx_reshape(g, *x, 2, (int64_t[]){-1, (int64_t)in->size});
     if (!m->encoding) return TALLY_OK;
@@ -237,7 +265,11 @@ static onnx_value prediction(const tally_inference *m, onnx_graph *g, onnx_value
     const tally_column *target = &m->table.target;
 
     if (target->kind != TALLY_NUMBER) return x;
-    return onnx_with(g, "Add", onnx_with(g, "Mul", x, target->by), target->from);
+    x = onnx_with(g, "Mul", x, target->by);
+    if (!tally_column_needs_float64(target))
+        return onnx_with(g, "Add", x, target->from);
+    return onnx_binary(g, "Add", onnx_cast(g, x, ONNX_DOUBLE),
+                       onnx_doubles(g, 1, &target->from));
 }
 
 static void write_output(const tally_inference *m, onnx_graph *g, onnx_value x)
@@ -245,12 +277,14 @@ static void write_output(const tally_inference *m, onnx_graph *g, onnx_value x)
     const size_t shape[] = {m->heads.count > 1 ? m->heads.count : m->source.labels,
                             m->heads.classes};
     const bool is_matrix = shape[0] > 1;
+    const int element =
+        tally_column_needs_float64(&m->table.target) ? ONNX_DOUBLE : ONNX_FLOAT;
 
     if (shape[1] == 1)
-        onnx_output(g, prediction(m, g, x), "prediction", 1, shape + 1);
+        onnx_output(g, prediction(m, g, x), "prediction", element, 1, shape + 1);
     else
-        onnx_output(g, probabilities(m, g, x), "probabilities", is_matrix ? 2 : 1,
-                    is_matrix ? shape : shape + 1);
+        onnx_output(g, probabilities(m, g, x), "probabilities", ONNX_FLOAT,
+                    is_matrix ? 2 : 1, is_matrix ? shape : shape + 1);
 }
 
 /* ---- the file ---- */

@@ -180,7 +180,7 @@ static onnx_value add_constant(onnx_graph *g, const char *name, int type,
                                size_t dimensions, const size_t *shape,
                                const void *values)
 {
-    size_t n = type == ONNX_INT64 ? sizeof(int64_t) : sizeof(float);
+    size_t n = type == ONNX_FLOAT ? sizeof(float) : sizeof(int64_t);
     onnx_value v = name_next(g, "constant");
     tally_strbuf m = {0};
 
@@ -221,6 +221,11 @@ onnx_value onnx_scalar(onnx_graph *g, double value)
 onnx_value onnx_integers(onnx_graph *g, size_t count, const int64_t *values)
 {
     return add_constant(g, NULL, ONNX_INT64, 1, &count, values);
+}
+
+onnx_value onnx_doubles(onnx_graph *g, size_t count, const double *values)
+{
+    return add_constant(g, NULL, ONNX_DOUBLE, 1, &count, values);
 }
 
 onnx_value onnx_index(onnx_graph *g, int64_t value)
@@ -282,10 +287,10 @@ static onnx_value add_value_info(onnx_graph *g, unsigned field, const char *name
     return v;
 }
 
-onnx_value onnx_input(onnx_graph *g, const char *name, size_t dimensions,
+onnx_value onnx_input(onnx_graph *g, const char *name, int element, size_t dimensions,
                       const size_t *shape)
 {
-    return add_value_info(g, GRAPH_INPUT, name, ONNX_FLOAT, "", dimensions, shape);
+    return add_value_info(g, GRAPH_INPUT, name, element, "", dimensions, shape);
 }
 
 onnx_value onnx_list_input(onnx_graph *g, const char *name, int element,
@@ -294,8 +299,8 @@ onnx_value onnx_list_input(onnx_graph *g, const char *name, int element,
     return add_value_info(g, GRAPH_INPUT, name, element, axis, 1, &(size_t){0});
 }
 
-void onnx_output(onnx_graph *g, onnx_value x, const char *name, size_t dimensions,
-                 const size_t *shape)
+void onnx_output(onnx_graph *g, onnx_value x, const char *name, int element,
+                 size_t dimensions, const size_t *shape)
 {
     int64_t sizes[1 + TALLY_DIMENSIONS_MOST] = {-1};
 
@@ -304,7 +309,7 @@ void onnx_output(onnx_graph *g, onnx_value x, const char *name, size_t dimension
     const onnx_value all[] = {x, onnx_integers(g, 1 + dimensions, sizes)};
 
     add_node(g, "Reshape", 2, all, NULL,
-             add_value_info(g, GRAPH_OUTPUT, name, ONNX_FLOAT, "", dimensions, shape));
+             add_value_info(g, GRAPH_OUTPUT, name, element, "", dimensions, shape));
 }
 
 /* ---- the file ---- */

@@ -7,7 +7,7 @@
 
 #include "data/io/protobuf.h"
 
-enum { ONNX_FLOAT = 1, ONNX_INT64 = 7 }; /* element types */
+enum { ONNX_FLOAT = 1, ONNX_INT64 = 7, ONNX_DOUBLE = 11 }; /* element types */
 
 /* The name of a node's output, of an input, or of an initializer. */
 typedef struct onnx_value {
@@ -67,6 +67,7 @@ onnx_value onnx_constant(onnx_graph *g, const char *name, size_t dimensions,
 onnx_value onnx_filled(onnx_graph *g, size_t count, double value); /* a vector */
 onnx_value onnx_scalar(onnx_graph *g, double value);               /* of length 1 */
 onnx_value onnx_integers(onnx_graph *g, size_t count, const int64_t *values);
+onnx_value onnx_doubles(onnx_graph *g, size_t count, const double *values);
 
 onnx_value onnx_index(onnx_graph *g, int64_t value); /* without axes */
 
@@ -78,11 +79,11 @@ onnx_value onnx_permute(onnx_graph *g, onnx_value x, size_t count,
 onnx_value onnx_slice(onnx_graph *g, onnx_value x, size_t axis, size_t first,
                       size_t count);
 
-/* A float input, and x as an output, with a batch axis before the shape of one sample. */
-onnx_value onnx_input(onnx_graph *g, const char *name, size_t dimensions,
+/* An input, and x as an output, with a batch axis before the shape of one sample. */
+onnx_value onnx_input(onnx_graph *g, const char *name, int element, size_t dimensions,
                       const size_t *shape);
-void onnx_output(onnx_graph *g, onnx_value x, const char *name, size_t dimensions,
-                 const size_t *shape);
+void onnx_output(onnx_graph *g, onnx_value x, const char *name, int element,
+                 size_t dimensions, const size_t *shape);
 
 /* An input of an element type, batch × an axis of any size with that name. */
 onnx_value onnx_list_input(onnx_graph *g, const char *name, int element,
