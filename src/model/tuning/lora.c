@@ -34,8 +34,9 @@ static const tally_option options[] = {
     TALLY_OPTION(TEXT, lora, targets, NULL, NULL,
                  "matrices to adapt, such as q_proj+v_proj; default: those of init, or "
                  "all in the transformer blocks"),
-    TALLY_OPTION(REAL, lora, dropout, "0", "[0, 1)",
-                 "dropout probability on the input of the update"),
+    TALLY_OPTION(
+        REAL, lora, dropout, NULL, "[0, 1)",
+        "dropout probability on the input of the update; default: that of init, or 0"),
     TALLY_OPTION(FLAG, lora, rslora, "false", NULL,
                  "scale by alpha / sqrt(rank), as rank-stabilized LoRA does"),
     TALLY_OPTION(TEXT, lora, init, NULL, NULL,
@@ -61,6 +62,7 @@ static tally_status take_peft_options(lora *o, const tally_pretrained *base)
     o->untie = o->untie || peft.unties;
     if (!o->rank) o->rank = peft.config.rank;
     if (isnan(o->alpha)) o->alpha = peft.config.alpha;
+    if (isnan(o->dropout)) o->dropout = peft.config.dropout;
     o->rslora = o->rslora || peft.config.stabilized;
     tally_peft_close(&peft);
     return status;
@@ -71,7 +73,7 @@ static tally_status configure(void *chosen, const tally_pretrained *base,
 {
     lora *o = chosen;
 
-    if (o->init && (!o->rank || isnan(o->alpha) || !o->targets))
+    if (o->init && (!o->rank || isnan(o->alpha) || isnan(o->dropout) || !o->targets))
         TALLY_TRY(take_peft_options(o, base));
     if (o->untie && !o->modules_to_save)
         return TALLY_FAIL(
@@ -79,6 +81,7 @@ static tally_status configure(void *chosen, const tally_pretrained *base,
             "adapter lora: untie needs modules_to_save, such as embed_tokens+lm_head");
     if (!o->rank) o->rank = DEFAULT_RANK;
     if (isnan(o->alpha)) o->alpha = 2 * (double)o->rank;
+    if (isnan(o->dropout)) o->dropout = 0;
     if (!o->targets) o->targets = strdup("all");
     if (!o->targets) return TALLY_FAIL(MEMORY, "no memory for the options of lora");
     const double rank = (double)o->rank;

@@ -31,6 +31,9 @@ tally_status tally_peft_open(tally_peft *p, const char *dir,
                              const tally_pretrained *base);
 void tally_peft_close(tally_peft *p);
 
+/* peft_targets.c: returns TALLY_MISMATCH if the config leaves out a matrix that has A and B. */
+tally_status tally_peft_check_targets(const tally_peft *p);
+
 /* *targets <- patterns that match the adapted matrices; the caller frees them. */
 tally_status tally_peft_targets(const tally_peft *p, char **targets);
 

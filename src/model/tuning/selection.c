@@ -6,7 +6,9 @@
  *     backbone=frozen   freezes all but the head of a classifier */
 
 #include "base/allocation.h"
+#include "base/declaration.h"
 #include "base/option.h"
+#include "base/spec/pairs.h"
 #include "base/text.h"
 #include "model/tuning/patterns.h"
 #include "model/tuning/tuning.h"
@@ -215,12 +217,25 @@ static tally_status select_tensors(const tally_net *net, const char *patterns)
 
 /* ---- opening ---- */
 
-static tally_status open_adapter(tally_net *net, const char *spec)
+/* A preference loss compares the model with a reference that has no dropout. */
+static tally_status omit_dropout(const tally_tuning *t, const net_options *o)
+{
+    const tally_about *about = &t->adapter->about;
+
+    if (!tally_spec_provides(&tally_loss_family, o->loss, "pair_loss") ||
+        !tally_options_find(about, "dropout") ||
+        tally_spec_has_key(o->adapter, "dropout"))
+        return TALLY_OK;
+    return tally_options_set(about->name, about, t->options, "dropout", "0");
+}
+
+static tally_status open_adapter(tally_net *net, const net_options *o)
 {
     tally_tuning *t = net->tuning;
     const tally_about *about;
 
-    TALLY_TRY(tally_family_open(&tally_adapter_family, spec, &about, &t->options));
+    TALLY_TRY(
+        tally_family_open(&tally_adapter_family, o->adapter, &about, &t->options));
     t->adapter = (const tally_adapter_ops *)about;
     if (!has_files(net))
         return TALLY_FAIL(
@@ -235,6 +250,7 @@ static tally_status open_adapter(tally_net *net, const char *spec)
         return TALLY_FAIL(
             UNSUPPORTED,
             "only a language model reads a PEFT folder; merge it into the classifier with PEFT's merge_and_unload");
+    TALLY_TRY(omit_dropout(t, o));
     TALLY_TRY(t->adapter->configure(t->options, net->pretrained, &t->low_rank));
     if (!t->low_rank.unties || !net->pretrained->config.decoder.tied) return TALLY_OK;
     return tally_pretrained_untie(net->pretrained, net);
@@ -259,6 +275,6 @@ tally_status tally_tuning_open(tally_net *net, const net_options *o)
     if (!adapts && !freezes) return TALLY_OK;
     net->tuning = calloc(1, sizeof *net->tuning);
     if (!net->tuning) return TALLY_FAIL(MEMORY, "no memory for frozen tensors");
-    if (adapts) TALLY_TRY(open_adapter(net, o->adapter));
+    if (adapts) TALLY_TRY(open_adapter(net, o));
     return select_tensors(net, patterns);
 }

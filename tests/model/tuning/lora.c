@@ -50,6 +50,16 @@ Test(lora, peft_keys_that_change_the_function_are_refused_by_name)
     expect_fail(parse(&c, "\"r\": 0"), FORMAT, "r is not");
 }
 
+Test(lora, the_dropout_of_a_peft_config_is_read)
+{
+    tally_low_rank c;
+
+    expect_ok(parse(&c, "\"lora_dropout\": 0.25"));
+    cr_assert(fabs(c.dropout - 0.25) < 1e-12);
+    expect_fail(parse(&c, "\"lora_dropout\": 1.5"), FORMAT, "lora_dropout");
+    expect_fail(parse(&c, "\"lora_dropout\": \"0.1\""), FORMAT, "lora_dropout");
+}
+
 static tally_status fetch(const tally_source *s, tally_split split,
                           const uint64_t *rows, size_t n, tally_real *x, int32_t *label)
 {

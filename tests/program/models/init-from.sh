@@ -57,6 +57,23 @@ records beta=0.25
 continues --loss.beta 0.5
 records beta=0.5
 
+# ---- the settings of a PEFT folder ----
+cp -r --no-preserve=mode "$golden/lm/adapter" peft
+configure() { sed "$1" "$golden/lm/adapter/adapter_config.json" >peft/adapter_config.json; }
+adapt() { rm -rf second && train --model base --adapter peft "${data[@]}" --steps 1 --output second "$@" >/dev/null; }
+configure 's/"lora_dropout": 0.0/"lora_dropout": 0.25/'
+adapt --loss dpo
+records dropout=0,rslora
+data=(--data rows.jsonl)
+adapt --adapter.rank 4 --adapter.alpha 8 --adapter.targets all
+records dropout=0.25
+adapt --adapter.dropout 0
+records dropout=0,rslora
+for setting in '"exclude_modules": ["v_proj"]' '"exclude_modules": ".*mlp.*"' '"layers_to_transform": [0]'; do
+    configure "s/${setting%%:*}: null/$setting/"
+    expect 8 "leaves out" "$TALLY" train --model base --adapter peft "${data[@]}" --quiet
+done
+
 # ---- frozen tensors of a pretrained model ----
 data=(--data rows.jsonl --data.test rows.jsonl)
 first --model base --freeze embed_tokens
