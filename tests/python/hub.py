@@ -5,7 +5,9 @@ import hashlib
 import http.server
 import json
 import os
+import re
 import shutil
+import socket
 import subprocess
 import sys
 import threading
@@ -97,6 +99,39 @@ def check_models():
     tally("generate", GOLDEN / "qwen3-sharded", "--adapter", NAME, "--tokens", 2, HF_HUB_CACHE="adapters")
 
 
+def check_partial_caches():
+    """Other programs leave single files in the cache, with or without the listing of the commit."""
+    def score(model=NAME, **variables):
+        said = tally("eval", model, "--data", "chat.jsonl", "--threads", 1, HF_HUB_CACHE="partial", **variables)
+        return re.search(r"loss [0-9.]+", said)[0]
+
+    def refusal():
+        return tally("generate", NAME, code=3, HF_HUB_CACHE="partial", HF_HUB_OFFLINE="1")
+
+    FILES["chat_template.jinja"] = b"{% for m in messages %}{{ m.role }} says {{ m.content }}{{ eos_token }}{% endfor %}"
+    FILES["tokenizer.model"] = b"only exported"
+    chat = [{"role": "user", "content": "Why?"}, {"role": "assistant", "content": "Because."}]
+    Path("chat.jsonl").write_text(json.dumps({"messages": chat}) + "\n")
+    folder = Path("partial/models--acme--tiny-llama")
+    snapshot = folder / "snapshots" / COMMIT
+    wanted = score()
+
+    for name in "chat_template.jinja", "tokenizer_config.json":
+        (snapshot / name).unlink()
+        assert f"lacks {name}" in refusal()
+        assert score(snapshot.resolve() if name.endswith("jinja") else NAME) == wanted and (snapshot / name).exists()
+    (snapshot / "tokenizer.model").unlink()
+    assert score(HF_HUB_OFFLINE="1") == wanted
+
+    shutil.rmtree(folder / "trees")
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        assert score(HF_ENDPOINT=f"http://127.0.0.1:{closed.getsockname()[1]}") == wanted
+    (snapshot / "chat_template.jinja").unlink()
+    assert score() == wanted
+    del FILES["chat_template.jinja"], FILES["tokenizer.model"]
+
+
 def check_data():
     def shown(path):
         return tally("train", "--model", GOLDEN / "qwen2", "--data", path, "--data.template", "roles", "--dry-run")
@@ -132,5 +167,7 @@ for variable in [name for name in os.environ if name.startswith("HF_") or name.l
     del os.environ[variable]
 os.environ.update(HF_ENDPOINT=f"http://127.0.0.1:{server.server_port}", HF_HOME=os.getcwd(), HF_HUB_DISABLE_XET="1",
                   TALLY_PYTHON=sys.executable)
+check_partial_caches()
+DOWNLOADS.clear()
 check_models()
 check_data()

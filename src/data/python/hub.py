@@ -8,6 +8,7 @@ import threading
 
 os.environ.setdefault("TQDM_POSITION", "-1")  # progress bars also under mpirun, where standard error is a pipe
 
+import huggingface_hub.constants  # noqa: E402
 import huggingface_hub.utils  # noqa: E402
 
 ADVICE = {
@@ -24,8 +25,17 @@ def exit_with_parent() -> None:
     os._exit(0)
 
 
+def check_connection(request: dict) -> None:
+    """snapshot_download has no timeout for the listing, so behind a firewall it waits for minutes."""
+    with contextlib.suppress(huggingface_hub.utils.HfHubHTTPError):
+        huggingface_hub.repo_info(request["name"], revision=request["revision"],
+                                  timeout=huggingface_hub.constants.HF_HUB_ETAG_TIMEOUT)
+
+
 def handle(request: dict) -> dict:
     try:
+        if request["optional"]:
+            check_connection(request)
         folder = huggingface_hub.snapshot_download(request["name"], revision=request["revision"],
                                                    cache_dir=request["cache"], allow_patterns=request["files"])
     except Exception as error:

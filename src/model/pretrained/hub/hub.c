@@ -3,35 +3,34 @@
  *     CACHE/models--OWNER--NAME/refs/main               a commit
  *     CACHE/models--OWNER--NAME/snapshots/COMMIT/       the files
  *
- * A model that is complete there needs neither Python nor the network.  Otherwise the Hub's
- * client downloads it (data/python/hub.py), under a lock for which the other ranks of the host
- * wait.  The weights come last, so a snapshot that has them is complete. */
+ * A model that is known to be complete there (snapshot.c) needs neither Python nor the network.
+ * Otherwise the Hub's client downloads what is missing (data/python/hub.py), under a lock for
+ * which the other ranks of the host wait. */
 
 #include "model/pretrained/hub/hub.h"
 
 #include "base/aliases.h"
 #include "base/allocation.h"
 #include "base/mirror.h"
+#include "base/system/directory.h"
 #include "base/system/lock_file.h"
 #include "base/text.h"
 #include "data/io/file_name.h"
 #include "data/json.h"
 #include "data/python/python.h"
 #include "data/text/tokens.h"
+#include "model/pretrained/hub/snapshot.h"
 #include "model/pretrained/pretrained.h"
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #define WORD "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_.-"
 
 enum { COMMIT_DIGITS = 40 };
-
-static const char single_file[] = "model.safetensors",
-                  index_file[] = "model.safetensors.index.json",
-                  adapter_config[] = "adapter_config.json",
-                  adapter_file[] = "adapter_model.safetensors";
 
 /* ---- names and folders ---- */
 
@@ -150,65 +149,6 @@ void tally_hub_remove_cache_path(char *text)
 
 /* ---- the cache ---- */
 
-static bool has_file(const char *dir, const char *name)
-{
-    char path[TALLY_PATH_MOST];
-
-    return tally_path(path, "%s/%s", dir, name) == TALLY_OK && access(path, R_OK) == 0;
-}
-
-static bool is_adapter(const char *dir)
-{
-    return has_file(dir, adapter_config) && !has_file(dir, "config.json");
-}
-
-/* A new object whose keys are the files with the weights. */
-static json_t *list_weight_files(const char *dir)
-{
-    char path[TALLY_PATH_MOST];
-    json_auto_t *index = NULL;
-    json_t *files = json_object(), *file;
-    const char *tensor;
-
-    if (!has_file(dir, single_file) && has_file(dir, index_file) &&
-        (tally_path(path, "%s/%s", dir, index_file) ||
-         tally_json_read(path, 0, &index)))
-        tally_error_clear();
-    json_object_foreach(json_object_get(index, "weight_map"), tensor, file)
-    {
-        json_object_set_new(files, json_string_value(file), json_true());
-    }
-    if (json_object_size(files) == 0)
-        json_object_set_new(files, is_adapter(dir) ? adapter_file : single_file,
-                            json_true());
-    return files;
-}
-
-/* A config that cannot be read is reported when the model opens. */
-static bool has_preprocessing(const char *dir)
-{
-    tally_pretrained_config c;
-
-    if (has_file(dir, "tokenizer.json") || has_file(dir, "merges.txt") ||
-        has_file(dir, "vocab.txt") || has_file(dir, "preprocessor_config.json"))
-        return true;
-    return tally_pretrained_read_config(&c, dir) == TALLY_OK &&
-           !c.architecture->class_name; /* timm's */
-}
-
-static bool is_complete(const char *dir)
-{
-    json_auto_t *files = list_weight_files(dir);
-    const char *name;
-    json_t *value;
-
-    json_object_foreach(files, name, value)
-    {
-        if (!has_file(dir, name)) return false;
-    }
-    return is_adapter(dir) || (has_file(dir, "config.json") && has_preprocessing(dir));
-}
-
 static tally_status find_snapshot(char dir[TALLY_PATH_MOST], const tally_hub_model *m,
                                   const char *commit)
 {
@@ -218,7 +158,7 @@ static tally_status find_snapshot(char dir[TALLY_PATH_MOST], const tally_hub_mod
     return path_in_cache(dir, m, "", below);
 }
 
-static bool is_cached(const tally_hub_model *m, char dir[TALLY_PATH_MOST])
+static void look_up(const tally_hub_model *m, tally_snapshot *s)
 {
     char path[TALLY_PATH_MOST], below[TALLY_HUB_NAME_MAX + 8];
     TALLY_SCOPED char *commit = NULL;
@@ -228,40 +168,45 @@ static bool is_cached(const tally_hub_model *m, char dir[TALLY_PATH_MOST])
     const bool is_known =
         is_commit(m->revision) || (path_in_cache(path, m, "", below) == TALLY_OK &&
                                    tally_file_read(path, 256, &commit, &n) == TALLY_OK);
-    const bool found =
-        is_known && find_snapshot(dir, m, commit ? commit : m->revision) == TALLY_OK &&
-        is_complete(dir);
 
+    s->state = TALLY_SNAPSHOT_ABSENT;
+    if (is_known && !find_snapshot(s->dir, m, commit ? commit : m->revision))
+        tally_snapshot_check(s);
     tally_error_clear();
-    return found;
 }
 
 /* ---- downloading ---- */
 
 static tally_status fail_download(const tally_hub_model *m, const char *why)
 {
-    char cache[TALLY_PATH_MOST];
+    char cache[TALLY_PATH_MOST], reason[401], fault[160] = "is neither a folder nor";
+    tally_snapshot s;
 
+    snprintf(reason, sizeof reason, "%s", why);
+    look_up(m, &s);
+    if (s.state == TALLY_SNAPSHOT_PARTIAL)
+        snprintf(fault, sizeof fault, "lacks %s", s.missing);
     TALLY_TRY(tally_hub_cache(cache));
-    return TALLY_FAIL(
-        FILE,
-        "%s is neither a folder nor in Hugging Face's cache %.200s, and cannot be "
-        "downloaded: %.400s; on a machine with access run hf download %s "
-        "--revision %s --local-dir DIR, and give DIR",
-        m->name, cache, why, m->name, m->revision);
+    return TALLY_FAIL(FILE,
+                      "%s %s in Hugging Face's cache %.200s, and cannot be "
+                      "downloaded: %s; on a machine with access run hf download %s "
+                      "--revision %s --local-dir DIR, and give DIR",
+                      m->name, fault, cache, reason, m->name, m->revision);
 }
 
-/* Takes the reference to the patterns.  m->revision becomes a commit, and dir its folder. */
+/* Takes the reference to the patterns.  m->revision becomes a commit, and s->dir its folder. */
 static tally_status fetch(tally_python *client, tally_hub_model *m, json_t *patterns,
-                          char dir[TALLY_PATH_MOST])
+                          tally_snapshot *s)
 {
     char cache[TALLY_PATH_MOST] = "";
     json_auto_t *reply = NULL;
 
     tally_hub_cache(cache);
     if (tally_python_call(client,
-                          json_pack("{s:s, s:s, s:s, s:o}", "name", m->name, "revision",
-                                    m->revision, "cache", cache, "files", patterns),
+                          json_pack("{s:s, s:s, s:s, s:o, s:b}", "name", m->name,
+                                    "revision", m->revision, "cache", cache, "files",
+                                    patterns, "optional",
+                                    s->state == TALLY_SNAPSHOT_USABLE),
                           &reply))
         return fail_download(m, tally_error_sentence());
     if (json_object_get(reply, "refused"))
@@ -270,7 +215,7 @@ static tally_status fetch(tally_python *client, tally_hub_model *m, json_t *patt
                           m->name, tally_json_text_at(reply, "refused"));
     snprintf(m->revision, sizeof m->revision, "%s",
              tally_json_text_at(reply, "commit"));
-    return find_snapshot(dir, m, m->revision);
+    return find_snapshot(s->dir, m, m->revision);
 }
 
 /* A tokenizer that is only missing may come from --data.tokenizer. */
@@ -286,31 +231,19 @@ static tally_status check_supported(const char *dir)
 }
 
 /* A model that Tally cannot run is refused before its weights are fetched. */
-static tally_status download(tally_hub_model m, char dir[TALLY_PATH_MOST])
+static tally_status download(tally_hub_model m, tally_snapshot *s)
 {
     __attribute__((cleanup(tally_python_close))) tally_python client = {0};
-    const char *name;
-    json_t *value;
 
+    if (s->state != TALLY_SNAPSHOT_ABSENT) /* the commit of its weights stays */
+        snprintf(m.revision, sizeof m.revision, "%s", basename(s->dir));
     if (tally_python_open(&client, &tally_script_hub, "that"))
         return fail_download(&m, tally_error_sentence());
-    TALLY_TRY(fetch(&client, &m,
-                    json_pack("[s, s, s, s, s, s, s, s, s, s, s, s, s]", "config.json",
-                              adapter_config, "vocab.txt", "preprocessor_config.json",
-                              "generation_config.json", "tokenizer*",
-                              "special_tokens_map.json", "added_tokens.json",
-                              "vocab.json", "merges.txt", "chat_template.*",
-                              "additional_chat_templates/*", index_file),
-                    dir));
-    if (!is_adapter(dir)) TALLY_TRY(check_supported(dir));
-    json_auto_t *files = list_weight_files(dir);
-    json_t *patterns = json_array();
-
-    json_object_foreach(files, name, value)
-    {
-        json_array_append_new(patterns, json_string(name));
-    }
-    return fetch(&client, &m, patterns, dir);
+    TALLY_TRY(fetch(&client, &m, tally_snapshot_small_files(), s));
+    if (!tally_snapshot_is_adapter(s->dir)) TALLY_TRY(check_supported(s->dir));
+    tally_snapshot_check(s);
+    if (s->state != TALLY_SNAPSHOT_ABSENT) return TALLY_OK;
+    return fetch(&client, &m, tally_snapshot_weight_files(s->dir), s);
 }
 
 /* The variable that forbids the network, or NULL. */
@@ -327,25 +260,61 @@ static const char *find_offline(void)
     return NULL;
 }
 
-/* Without a lock, as in a read-only cache, the client's own locks and errors remain. */
-static tally_status download_once(const tally_hub_model *m, char dir[TALLY_PATH_MOST])
+/* Whether a file was written after this thread's first call. */
+static bool is_recent(const char *path)
 {
-    char path[TALLY_PATH_MOST];
-    const char *offline = find_offline();
+    static thread_local struct timespec first;
+    struct stat file;
 
-    if (offline) {
-        snprintf(path, sizeof path, "%s is set", offline);
-        return fail_download(m, path);
-    }
+    if (!first.tv_sec) timespec_get(&first, TIME_UTC);
+    if (stat(path, &file) != 0) return false;
+    return file.st_mtim.tv_sec == first.tv_sec ? file.st_mtim.tv_nsec > first.tv_nsec
+                                               : file.st_mtim.tv_sec > first.tv_sec;
+}
+
+/* Without a lock, as in a read-only cache, the client's own locks and errors remain.  A usable
+ * snapshot serves if the Hub is out of reach, and then the ranks do not each wait for it. */
+static tally_status download_once(const tally_hub_model *m, tally_snapshot *s)
+{
+    char path[TALLY_PATH_MOST], asked[TALLY_PATH_MOST];
+
     TALLY_TRY(path_in_cache(path, m, ".locks/", ""));
     if (tally_directory_make(path)) tally_error_clear();
+    TALLY_TRY(path_in_cache(asked, m, ".locks/", "tally.asked"));
+    if (is_recent(asked) && s->state == TALLY_SNAPSHOT_USABLE) return TALLY_OK;
     TALLY_TRY(path_in_cache(path, m, ".locks/", "tally.lock"));
     const tally_lock_request request = {path, TALLY_LOCK_TIMEOUT, .waits = true};
     TALLY_SCOPED_LOCK *lock = NULL;
 
     if (tally_lock_acquire(&lock, &request, &(tally_lock_owner){0}))
         tally_error_clear();
-    return is_cached(m, dir) ? TALLY_OK : download(*m, dir);
+    look_up(m, s);
+    if (s->state == TALLY_SNAPSHOT_COMPLETE) return TALLY_OK;
+    if (s->state != TALLY_SNAPSHOT_USABLE) return download(*m, s);
+    if (is_recent(asked)) return TALLY_OK;
+    if (download(*m, s)) {
+        char why[512];
+
+        snprintf(why, sizeof why, "%s", tally_error_sentence());
+        look_up(m, s); /* the listing may have arrived */
+        if (s->state != TALLY_SNAPSHOT_USABLE) return TALLY_FAIL(FILE, "%s", why);
+    }
+    if (tally_file_replace(asked, "", 0)) tally_error_clear();
+    return TALLY_OK;
+}
+
+/* The ranks of `tally launch --sync` use the snapshot that their launcher has checked. */
+static tally_status complete(const tally_hub_model *m, tally_snapshot *s)
+{
+    const char *offline = find_offline();
+    char why[64];
+
+    if (s->state == TALLY_SNAPSHOT_COMPLETE ||
+        (s->state == TALLY_SNAPSHOT_USABLE && (offline || getenv(TALLY_SYNC_RANK))))
+        return TALLY_OK;
+    if (!offline) return download_once(m, s);
+    snprintf(why, sizeof why, "%s is set", offline);
+    return fail_download(m, why);
 }
 
 /* A mistyped path, such as that of a run, is not sent to the Hub. */
@@ -364,15 +333,24 @@ tally_status tally_hub_find(const char *path, char dir[TALLY_PATH_MOST])
 {
     char mirrored[TALLY_PATH_MOST];
     tally_hub_model m;
+    tally_snapshot s = {0};
 
     path = tally_mirror_path(path, mirrored);
-    if (access(path, F_OK) != 0) {
-        const bool is_snapshot = tally_hub_model_of(path, &m);
-        const bool is_name = !is_snapshot && parse_name(path, &m);
+    const bool exists = access(path, F_OK) == 0;
+    const bool is_snapshot = tally_hub_model_of(path, &m);
+    const bool is_name = !exists && !is_snapshot && parse_name(path, &m);
 
-        if ((is_snapshot || is_name) && is_cached(&m, dir)) return TALLY_OK;
-        if (is_snapshot || (is_name && !is_meant_as_path(&m)))
-            return download_once(&m, dir);
+    if (is_snapshot || is_name) look_up(&m, &s);
+    if (exists) {
+        /* A model with random weights needs none. */
+        const bool stays = s.state == TALLY_SNAPSHOT_ABSENT && find_offline();
+
+        if (is_snapshot && !stays && tally_is_same_file(path, s.dir))
+            TALLY_TRY(complete(&m, &s));
+    } else if (is_snapshot || s.state != TALLY_SNAPSHOT_ABSENT ||
+               (is_name && !is_meant_as_path(&m))) {
+        TALLY_TRY(complete(&m, &s));
+        path = s.dir;
     }
     return tally_path(dir, "%s", path);
 }

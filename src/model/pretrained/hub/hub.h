@@ -18,7 +18,8 @@ typedef struct tally_hub_model {
  *     NAME without an owner, only if it is in the cache
  *     a snapshot in a cache that is not there, such as that of another host
  *
- * Any other path is copied.  Returns TALLY_FILE, or fails as reading config.json does.  Local. */
+ * A snapshot in this host's cache gets the files that it lacks.  Any other path is copied.
+ * Returns TALLY_FILE, or fails as reading config.json does.  Local. */
 tally_status tally_hub_find(const char *path, char dir[TALLY_PATH_MOST]);
 
 /* cache <- the folder of this host's cache, which need not exist.  Returns TALLY_FILE. */
