@@ -52,7 +52,7 @@ for kind in plain git; do
 
     # A word is no path.
     copies "" "${script[@]}" --report_to tensorboard wandb --split=test logger=wandb --mode debug --exclude '*.csv'
-    copies "" python3 -m conf
+    copies "" python3 -u -m conf
     copies wandb/run/log "${script[@]}" --log-dir wandb
     for word in wiki debug; do
         refuses "cannot tell whether an argument means .*/$word," "${script[@]}" --foo $word

@@ -181,11 +181,18 @@ static owner find_owner(const sync_inputs *in, char *const *word)
     return o;
 }
 
+/* That of python -m, or of the runner's -m, is a part of the project. */
+static bool is_module(const sync_inputs *in, char *const *word)
+{
+    if (!in->is_python || strcmp(word[-1], "-m") != 0) return false;
+    while (--word > in->program)
+        if (!word_matches(*word, "-* tally.torch")) return false;
+    return true;
+}
+
 tally_status sync_add_argument(sync_inputs *in, char *const *word)
 {
-    /* A module is a part of the project. */
-    if (in->is_python && word == in->program + 2 && strcmp(word[-1], "-m") == 0)
-        return TALLY_OK;
+    if (is_module(in, word)) return TALLY_OK;
     TALLY_TRY(add_parents_of_argument(in, *word));
     return add_text(in, *word, find_owner(in, word));
 }
