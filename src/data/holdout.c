@@ -98,16 +98,12 @@ tally_status tally_source_labels(const tally_source *s, tally_split split,
 
 /* ---- choosing the rows ---- */
 
-typedef struct stratum {
-    uint64_t rows, quota;
-    double owed; /* its exact share minus its quota */
-} stratum;
-
-static void set_quotas(stratum *of, size_t classes, uint64_t rows, uint64_t count)
+void tally_strata_set_quotas(tally_stratum *of, size_t classes, uint64_t rows,
+                             uint64_t count)
 {
     uint64_t left = count;
 
-    for (stratum *c = of; c < of + classes; c++) {
+    for (tally_stratum *c = of; c < of + classes; c++) {
         double share = (double)c->rows * (double)count / (double)rows;
 
         c->quota = (uint64_t)share;
@@ -115,9 +111,9 @@ static void set_quotas(stratum *of, size_t classes, uint64_t rows, uint64_t coun
         left -= c->quota;
     }
     for (; left > 0; left--) {
-        stratum *next = NULL;
+        tally_stratum *next = NULL;
 
-        for (stratum *c = of; c < of + classes; c++)
+        for (tally_stratum *c = of; c < of + classes; c++)
             if (c->quota + 1 < c->rows && (!next || c->owed > next->owed)) next = c;
         if (!next) return;
         next->quota++;
@@ -125,39 +121,41 @@ static void set_quotas(stratum *of, size_t classes, uint64_t rows, uint64_t coun
     }
 }
 
-/* Whether the class of a row still has room in the validation set, which it then takes. */
-static bool admit(stratum *of, int32_t label)
+bool tally_stratum_admit(tally_stratum *c)
 {
-    if (of[label].quota == 0) return false;
-    of[label].quota--;
+    if (c->quota == 0) return false;
+    c->quota--;
     return true;
 }
 
 /* Returns their number, at most twice the held-out rows. */
 static size_t choose_swaps(tally_row_swap *swaps, const tally_sampler *p,
-                           const int32_t *label, stratum *of)
+                           const int32_t *label, tally_stratum *of)
 {
     size_t surplus = 0, count = 0;
     uint64_t row;
 
     for (uint64_t i = 0; i < p->validate_count; i++) {
         tally_sampler_rows(p, TALLY_VALIDATE, 0, i, 1, &row);
-        if (!admit(of, label[row])) swaps[2 * surplus++].row = row;
+        if (!tally_stratum_admit(&of[label[row]]))
+            swaps[2 * surplus++] = (tally_row_swap){.row = row, .split = TALLY_TRAIN};
     }
     for (uint64_t i = 0; i < p->train_count && count < 2 * surplus; i++) {
         tally_sampler_rows(p, TALLY_TRAIN, 0, i, 1, &row);
-        if (!admit(of, label[row])) continue;
+        if (!tally_stratum_admit(&of[label[row]])) continue;
         swaps[count].becomes = row;
-        swaps[count + 1] = (tally_row_swap){row, swaps[count].row};
+        swaps[count + 1] = (tally_row_swap){row, swaps[count].row, TALLY_TRAIN};
         count += 2;
     }
     return count;
 }
 
-tally_status tally_source_stratify(tally_source *s, uint64_t seed, uint64_t count)
+tally_status tally_source_stratify(tally_source *s, uint64_t seed, double size)
 {
+    if (!tally_source_has_classes(s) || !(size > 0 && size < 1)) return TALLY_OK;
+    const uint64_t count = tally_holdout_count(size, s->train_count);
     TALLY_SCOPED int32_t *label = tally_allocate(s->train_count, sizeof *label);
-    TALLY_SCOPED stratum *of = tally_allocate(s->classes, sizeof *of);
+    TALLY_SCOPED tally_stratum *of = tally_allocate(s->classes, sizeof *of);
     tally_sampler sampler;
 
     TALLY_TRY(tally_sampler_open(&sampler, s, seed, count, 1, 1));
@@ -166,7 +164,7 @@ tally_status tally_source_stratify(tally_source *s, uint64_t seed, uint64_t coun
     TALLY_TRY(tally_source_labels(s, TALLY_TRAIN, NULL, s->train_count, label));
     for (size_t i = 0; i < s->train_count; i++)
         of[label[i]].rows++;
-    set_quotas(of, s->classes, s->train_count, count);
+    tally_strata_set_quotas(of, s->classes, s->train_count, count);
     TALLY_SCOPED tally_row_swap *swaps = tally_allocate(2 * count, sizeof *swaps);
 
     if (!swaps) return TALLY_FAIL(MEMORY, "no memory for a stratified validation set");

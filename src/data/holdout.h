@@ -38,8 +38,21 @@ bool tally_source_has_classes(const tally_source *s);
 tally_status tally_source_labels(const tally_source *s, tally_split split,
                                  const uint64_t *rows, size_t n, int32_t *label);
 
-/* Renumbers the training rows of s, which has classes, so that a sampler with this seed
- * holds out the same share of each class.  count: held out; below s->train_count. */
-tally_status tally_source_stratify(tally_source *s, uint64_t seed, uint64_t count);
+/* The samples of one class. */
+typedef struct tally_stratum {
+    uint64_t rows, quota;
+    double owed; /* its exact share minus its quota */
+} tally_stratum;
+
+/* Divides `count` held-out samples among the classes, which have `rows` together. */
+void tally_strata_set_quotas(tally_stratum *of, size_t classes, uint64_t rows,
+                             uint64_t count);
+
+/* Whether the class still has room in the validation set, which it then takes. */
+bool tally_stratum_admit(tally_stratum *c);
+
+/* If s has classes and the size is a fraction, renumbers its training rows so that a sampler with this seed
+ * holds out that share of each class. */
+tally_status tally_source_stratify(tally_source *s, uint64_t seed, double size);
 
 #endif

@@ -5,6 +5,7 @@
 #include "base/declaration.h"
 #include "data/holdout.h"
 #include "data/pairs.h"
+#include "data/split/renumbered.h"
 #include "data/units/ragged.h"
 
 #include <assert.h>
@@ -30,12 +31,14 @@ tally_status tally_sequence_read(const tally_source *s, tally_split split, uint6
                                  tally_sequence *example)
 {
     const tally_sequences *q = s->inner;
-    const tally_sequence_split *p =
-        &q->of[split == TALLY_VALIDATE && !s->validate_count ? TALLY_TRAIN : split];
+    const tally_split stored =
+        split == TALLY_VALIDATE && !s->validate_count ? TALLY_TRAIN : split;
+    const tally_sequence_split *p = &q->of[stored];
     tally_cursor *c = &(tally_cursor){0};
 
     assert(row < tally_stored_span(s, split).count);
-    TALLY_TRY(tally_store_seek(p->store, row, c));
+    TALLY_TRY(tally_store_seek(
+        p->store, *tally_original_rows(s, stored, &row, 1, &(uint64_t){0}), c));
     const tally_span span = tally_ragged_row(c);
     const uint64_t *start = c->array[TALLY_RAGGED_STARTS].at;
 

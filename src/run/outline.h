@@ -27,6 +27,7 @@ typedef struct job_outline {
     const struct auto_choice *choice;  /* for the manifest; NULL: none */
     const struct batch_shares *shares; /* for the manifest; NULL: none */
     struct json_t *planned_batch;      /* for the manifest; NULL: none */
+    struct json_t *samples;            /* keys for the manifest; NULL: none */
     size_t served_weights;             /* of the model, which are on row servers */
     uint64_t optimizer_start;          /* see train/common/learner/learner.h */
 } job_outline;

@@ -219,9 +219,9 @@ class Graphs(unittest.TestCase):
         self.assertEqual(weights(TABLES), expected)
         nodes().to_csv("nodes.csv", index=False)
         weights(f"{TABLES} --output drawn")
-        self.assertNotIn("differs", run("eval drawn").stderr)
+        tested = json.loads(output("eval drawn --json"))
         nodes().assign(kind=CLASSES[TRUTH]).to_csv("nodes.csv", index=False)
-        self.assertIn("the random split differs", run("eval drawn").stderr)
+        self.assertEqual(json.loads(output("eval drawn --json")), tested)  # more labels do not move the test nodes
 
     def test_output_of_predict(self) -> None:
         weights(f"{TABLES} --output written")

@@ -128,6 +128,22 @@ tally_status tally_file_record_print(const tally_file_record *r, json_t **sets)
 
 /* ---- comparing ---- */
 
+bool tally_file_extends(const char *path, const json_t *stored)
+{
+    const uint64_t bytes =
+        (uint64_t)json_integer_value(json_object_get(stored, "bytes"));
+    char sum[SUM_DIGITS + 1];
+    json_int_t modified;
+    uint64_t size;
+
+    look_at(path, &size, &modified);
+    if (json_integer_value(json_object_get(stored, "count")) != 1 || size <= bytes)
+        return false;
+    snprintf(sum, sizeof sum, "%08" PRIx32,
+             (uint32_t)tally_file_digest(path, bytes, READ_BYTES_MAX));
+    return strncmp(sum, tally_json_text_at(stored, "checksums"), SUM_DIGITS) == 0;
+}
+
 typedef struct comparison {
     const tally_file_list *files;
     const json_t *now, *stored;

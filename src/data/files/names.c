@@ -9,16 +9,12 @@
 #include "tally/layout.h"
 
 #include "base/allocation.h"
+#include "data/files/base64.h"
 
-#include <sodium/utils.h>
 #include <string.h>
 #include <zlib.h>
 
-enum {
-    PLAIN_NAMES_MAX = 32,
-    TEXT_BYTES_MAX = 1 << 30,
-    BASE64 = sodium_base64_VARIANT_ORIGINAL_NO_PADDING
-};
+enum { PLAIN_NAMES_MAX = 32, TEXT_BYTES_MAX = 1 << 30 };
 
 /* Encodes `plain` to `coded`, or decodes if `to` is `plain`. */
 static void swap_repeats(const char *from, char *to, const char *plain, size_t n)
@@ -32,22 +28,6 @@ static void swap_repeats(const char *from, char *to, const char *plain, size_t n
         previous = start;
         start = i + 1;
     }
-}
-
-static json_t *to_base64(const uint8_t *bytes, size_t n)
-{
-    const size_t size = sodium_base64_encoded_len(n, BASE64);
-    TALLY_SCOPED char *text = tally_allocate(size, 1);
-
-    return text ? json_string(sodium_bin2base64(text, size, bytes, n, BASE64)) : NULL;
-}
-
-static bool from_base64(const char *text, tally_strbuf *bytes)
-{
-    const size_t n = strlen(text);
-    uint8_t *to = tally_strbuf_extend(bytes, n);
-
-    return to && sodium_base642bin(to, n, text, n, NULL, &bytes->n, NULL, BASE64) == 0;
 }
 
 static json_t *pack_plain(tally_passage names)
@@ -73,7 +53,7 @@ json_t *tally_names_pack(tally_passage names)
     if (!coded || !packed) return NULL;
     swap_repeats(names.at, coded, names.at, names.n);
     return compress(packed, &n, (const Bytef *)coded, names.n) == Z_OK
-               ? to_base64(packed, n)
+               ? tally_base64_encode(packed, n)
                : NULL;
 }
 
@@ -104,7 +84,7 @@ tally_status tally_names_unpack(const json_t *json, tally_strbuf *names)
         is_valid = name != NULL;
         if (name) tally_strbuf_add(names, name, strlen(name) + 1);
     }
-    if (json_is_string(json) && from_base64(json_string_value(json), &packed) &&
+    if (json_is_string(json) && tally_base64_decode(json_string_value(json), &packed) &&
         decompress(&packed, names) && names->n) {
         char *text = names->at;
 

@@ -116,11 +116,11 @@ tally_status order_layout_open(order_layout *l, const tally_source *s,
 
     *l = (order_layout){0};
     TALLY_TRY(list_blocks(train, s, TALLY_TRAIN, s->train_count));
-    TALLY_TRY(list_blocks(&l->of[TALLY_TEST], s, TALLY_TEST, s->test_count));
+    TALLY_TRY(list_blocks(&l->of[TALLY_TEST], s, TALLY_TEST, p->test_count));
     arrange_rows(train, p->apart);
     TALLY_TRY(p->held_out
                   ? hold_out(train, validation, p)
-                  : list_blocks(validation, s, TALLY_VALIDATE, s->validate_count));
+                  : list_blocks(validation, s, TALLY_VALIDATE, p->validate_count));
     for (tally_split split = TALLY_TRAIN; split <= TALLY_TEST; split++)
         number_samples(&l->of[split]);
     return TALLY_OK;

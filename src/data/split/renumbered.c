@@ -1,4 +1,4 @@
-/* renumbered.c — a source in which some training rows have swapped their numbers. */
+/* renumbered.c — a source in which some rows have swapped their numbers. */
 
 #include "data/split/renumbered.h"
 
@@ -13,8 +13,16 @@ typedef struct renumbered {
     struct renumbered *self;
     const tally_source_ops *base;
     size_t count;
-    tally_row_swap swaps[]; /* sorted by row, their first member */
+    tally_row_swap swaps[]; /* sorted by split and row */
 } renumbered;
+
+static int compare_swaps(const void *a, const void *b)
+{
+    const tally_row_swap *x = a, *y = b;
+
+    return x->split != y->split ? (int)x->split - (int)y->split
+                                : tally_compare_uint64(&x->row, &y->row);
+}
 
 static void close_renumbered(tally_source *s)
 {
@@ -28,12 +36,13 @@ static void close_renumbered(tally_source *s)
 const uint64_t *tally_original_rows(const tally_source *s, tally_split split,
                                     const uint64_t *rows, size_t n, uint64_t *workspace)
 {
-    if (split != TALLY_TRAIN || s->ops->close != close_renumbered) return rows;
+    if (s->ops->close != close_renumbered) return rows;
     const renumbered *t = (const void *)s->ops;
 
     for (size_t i = 0; i < n; i++) {
         const tally_row_swap *found =
-            bsearch(&rows[i], t->swaps, t->count, sizeof *found, tally_compare_uint64);
+            bsearch(&(tally_row_swap){.row = rows[i], .split = split}, t->swaps,
+                    t->count, sizeof *found, compare_swaps);
 
         workspace[i] = found ? found->becomes : rows[i];
     }
@@ -64,7 +73,7 @@ tally_status tally_source_renumber(tally_source *s, const tally_row_swap *swaps,
     if (!t) return TALLY_FAIL(MEMORY, "no memory to renumber %zu rows", count);
     *t = (renumbered){*s->ops, t, s->ops, count};
     memcpy(t->swaps, swaps, count * sizeof *swaps);
-    qsort(t->swaps, count, sizeof *swaps, tally_compare_uint64);
+    qsort(t->swaps, count, sizeof *swaps, compare_swaps);
     t->ops.fetch = fetch;
     t->ops.close = close_renumbered;
     s->ops = &t->ops;

@@ -1,4 +1,4 @@
-/* renumbered.h — a source in which some training rows have swapped their numbers. */
+/* renumbered.h — a source in which some rows have swapped their numbers. */
 
 #ifndef TALLY_DATA_SPLIT_RENUMBERED_H
 #define TALLY_DATA_SPLIT_RENUMBERED_H
@@ -9,6 +9,7 @@ enum { TALLY_RENUMBER_CHUNK = 256 }; /* rows that callers translate at a time */
 
 typedef struct tally_row_swap {
     uint64_t row, becomes;
+    tally_split split;
 } tally_row_swap;
 
 /* Wraps the fetch of s until it is closed.  The swaps are copied. */

@@ -4,12 +4,16 @@
  *
  * Tokens take 1, 2 or 4 bytes.  Splits are encoded
  * separately, so no token spans two, and merges are learned from the training split
- * only. */
+ * only.  held_out.c keeps the last two in a text that has changed. */
 
 #include "data/text/corpus.h"
 
 #include "tally/source.h"
 
+#include "base/allocation.h"
+#include "data/text/held_out.h"
+
+#include <stdio.h>
 #include <string.h>
 
 enum { VOCABULARY = 1024 }; /* the default size */
@@ -59,17 +63,25 @@ size_t tally_text_test_start(const tally_text *o, size_t n)
     return o->test ? n : n / 10 * 9 + n % 10 * 9 / 10;
 }
 
-/* part <- the training, validation and test text. */
-static void split_text(const tally_text *o, tally_passage text, tally_passage other,
-                       tally_passage part[3])
+/* part <- the training, validation and test text.  other: the test file, if there is one. */
+static tally_status split_text(tally_corpus *c, const tally_text *o, const char *schema,
+                               char *at, size_t n, tally_passage other,
+                               tally_passage part[3])
 {
-    size_t test = character_start(text, tally_text_test_start(o, text.n)),
-           held_out = (size_t)(o->validate * (double)text.n),
-           train = character_start(text, test - (held_out < test ? held_out : test));
+    const tally_passage all = {at, n};
+    const size_t test = character_start(all, tally_text_test_start(o, all.n)),
+                 held_out = (size_t)(o->validate * (double)all.n),
+                 train =
+                     character_start(all, test - (held_out < test ? held_out : test));
+    tally_divided_text t = {
+        at, {train, test - train, all.n - test}
+    };
 
-    part[TALLY_TRAIN] = (tally_passage){text.at, train};
-    part[TALLY_VALIDATE] = (tally_passage){text.at + train, test - train};
-    part[TALLY_TEST] = o->test ? other : (tally_passage){text.at + test, text.n - test};
+    TALLY_TRY(tally_text_keep_held_out(&t, o, schema, &c->split_keys));
+    for (size_t i = 0, first = 0; i < 3; first += t.bytes[i++])
+        part[i] = (tally_passage){t.at + first, t.bytes[i]};
+    if (o->test) part[TALLY_TEST] = other;
+    return TALLY_OK;
 }
 
 /* ---- tokens ---- */
@@ -136,20 +148,34 @@ tally_status tally_corpus_read(tally_corpus *c, const tally_text *o, const char 
 {
     TALLY_SCOPED_STREAM file = {0}, test_file = {0};
     bool same = o->test && strcmp(o->file, o->test) == 0;
-    tally_passage text = {0}, other = {0}, part[3];
+    tally_passage text = {0}, other = {0}, part[3] = {0};
 
     TALLY_TRY(read_file(&file, o->file, tally_corpus_encoding(o, TALLY_TRAIN), &text));
     if (o->test && !same)
         TALLY_TRY(read_file(&test_file, o->test, tally_corpus_encoding(o, TALLY_TEST),
                             &other));
-    split_text(o, text, same ? text : other, part);
+    TALLY_TRY(split_text(c, o, schema, file.at + file.skip, text.n, same ? text : other,
+                         part));
     TALLY_TRY(tally_corpus_find_tokens(&c->tokens, o, schema, part));
     return encode(c, o, part);
+}
+
+/* The keys are appended as text, since parsing a large vocabulary again would take long. */
+char *tally_corpus_print_schema(const tally_corpus *c)
+{
+    TALLY_SCOPED char *tokens = tally_tokens_print(&c->tokens);
+    TALLY_SCOPED char *keys = json_dumps(c->split_keys, JSON_COMPACT);
+    char *schema;
+
+    if (!tokens || !keys) return NULL;
+    *strrchr(tokens, '}') = ',';
+    return asprintf(&schema, "%s%s", tokens, keys + 1) < 0 ? NULL : schema;
 }
 
 void tally_corpus_close(tally_corpus *c)
 {
     tally_tokens_close(&c->tokens);
     tally_strbuf_close(&c->ids);
+    json_decref(c->split_keys);
     *c = (tally_corpus){0};
 }

@@ -19,6 +19,8 @@ typedef struct tally_corpus {
     tally_strbuf ids; /* of all splits */
     size_t width;     /* of each, in bytes */
     uint32_t largest; /* token in the text */
+
+    struct json_t *split_keys; /* see held_out.h */
 } tally_corpus;
 
 /* Reads and tokenizes the files in the options, with the vocabulary of the schema if
@@ -26,6 +28,9 @@ typedef struct tally_corpus {
  * TALLY_FORMAT, TALLY_OPTION or TALLY_MEMORY. */
 tally_status tally_corpus_read(tally_corpus *c, const tally_text *o,
                                const char *schema);
+
+/* Its vocabulary and the record of its split; NULL if out of memory. */
+char *tally_corpus_print_schema(const tally_corpus *c);
 
 void tally_corpus_close(tally_corpus *c);
 #define TALLY_SCOPED_CORPUS __attribute__((cleanup(tally_corpus_close))) tally_corpus

@@ -8,6 +8,7 @@
 
 #include "base/text.h"
 #include "data/blocks/group.h"
+#include "data/files/record.h"
 #include "data/source.h"
 #include "data/text/corpus.h"
 #include "data/windows/large_text.h"
@@ -66,7 +67,7 @@ static tally_status build_whole(void *context, size_t unit, void *workspace,
 
     (void)unit, (void)workspace;
     TALLY_TRY(tally_corpus_read(&c, t->options, t->schema));
-    TALLY_SCOPED char *schema = tally_tokens_print(&c.tokens);
+    TALLY_SCOPED char *schema = tally_corpus_print_schema(&c);
     const tally_passage ids = tally_strbuf_text(&c.ids);
     summary s = {.of[0].bytes = c.bytes,
 
@@ -111,7 +112,7 @@ static tally_status read_whole(tally_source *s)
                                               .bytes = in->file->bytes},
                            0);
     TALLY_TRY(tally_input_prepare(
-        in, (tally_store_input){"whole text 1", settings, .build = build_whole,
+        in, (tally_store_input){"whole text 2", settings, .build = build_whole,
                                 .context = t, .transient = true}));
     const summary *all =
         (const void *)tally_store_index_of(in->store)->unit->summary.at;
@@ -246,6 +247,7 @@ static tally_status open(tally_source *s)
             (tally_file_list){i == TALLY_TEST && o->test ? &o->test : &o->file, 1};
         TALLY_TRY(tally_input_open(&t->of[i].input, &t->files[i]));
     }
+    TALLY_TRY(tally_file_record_add(o->file, t->files, 1U << TALLY_TRAIN));
     TALLY_TRY(read_text(s));
     TALLY_TRY(tally_windows_publish(s));
     TALLY_TRY(check_samples(s));

@@ -198,8 +198,33 @@ bool stored_source_has_same_training(const char *stored, const char *spec,
 
     return tally_spec_member(&tally_source_family, stored) ==
                tally_spec_member(&tally_source_family, spec) &&
-           read_main_path(stored, earlier) && exists(earlier, status) &&
-           read_main_path(spec, path) && stored_source_has_moved(stored, path, status);
+           read_main_path(stored, earlier) && read_main_path(spec, path) &&
+           (exists(earlier, status) ? stored_source_has_moved(stored, path, status)
+                                    : has_same_name(earlier, path));
+}
+
+bool stored_source_has_files(const char *spec)
+{
+    char path[TALLY_PATH_MOST];
+
+    return read_main_path(spec, path) != NULL;
+}
+
+bool stored_source_is_text(const char *spec)
+{
+    return provides(spec, "tokens") && !provides(spec, "sequences") &&
+           !provides(spec, "token_files") && !provides(spec, "labeled_texts");
+}
+
+uint64_t stored_source_file_bytes(const char *spec, tally_status *status)
+{
+    char path[TALLY_PATH_MOST];
+    struct stat info;
+
+    return read_main_path(spec, path) && look(path, &info, status) &&
+                   S_ISREG(info.st_mode)
+               ? (uint64_t)info.st_size
+               : 0;
 }
 
 /* A folder or an archive of arrays may have several splits. */

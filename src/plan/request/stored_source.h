@@ -17,9 +17,19 @@ bool stored_spec_value(const char *spec, const char *key, char value[TALLY_PATH_
 bool stored_source_has_moved(const char *stored, const char *path,
                              tally_status *status);
 
-/* Whether a resolved spec has the stored source, and its training path or a copy of that file. */
+/* Whether a resolved spec has the stored source, and its training path, a copy of that file, or the name of a
+ * path that is gone. */
 bool stored_source_has_same_training(const char *stored, const char *spec,
                                      tally_status *status);
+
+/* Whether a resolved spec names training data, unlike that of a built-in data set. */
+bool stored_source_has_files(const char *spec);
+
+/* Whether it reads one text file, whose end it may hold out. */
+bool stored_source_is_text(const char *spec);
+
+/* The size of the training data of a resolved spec, if that is one file; else 0. */
+uint64_t stored_source_file_bytes(const char *spec, tally_status *status);
 
 /* Returns TALLY_OPTION if the validation file of a resolved spec is its training file. */
 tally_status stored_source_check_validation(const char *spec);

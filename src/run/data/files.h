@@ -18,6 +18,20 @@ tally_status run_files_open(tally_run *run,
 
 void run_files_close(run_files *f); /* f may be NULL, as in the next two */
 
+/* How the training files relate to those of an earlier run.  Of the answers of several ranks, the last counts. */
+typedef enum files_relation {
+    FILES_UNRELATED,
+    FILES_IDENTICAL, /* so is all the data */
+    FILES_SAME, /* or the earlier run has recorded none, and the paths are the same */
+    FILES_APPENDED,
+    FILES_CHANGED
+} files_relation;
+
+/* description: of the run that is evaluated or gives the initial weights.  Only the first rank of a host knows the
+ * files, so the others may find them unrelated.  Local. */
+tally_status run_files_compare(const tally_run *run, const json_t *description,
+                               bool has_same_path, files_relation *relation);
+
 /* Records the files of a run that has got its folder only after it was opened.  Local. */
 tally_status run_files_record(run_files *f, const tally_source *s);
 

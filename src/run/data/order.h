@@ -11,6 +11,9 @@
 bool run_follows_blocks(const tally_run *run);
 bool run_has_private_files(const tally_run *run);
 
+/* Whether every rank can read every row of the open data. */
+bool run_reads_any_row(const tally_run *run);
+
 /* Before the data is opened: an evaluation takes the order of its run, which decides the
  * held-out samples.  Local. */
 tally_status run_inherit_order(tally_run *run, const tally_saved_schema *earlier);

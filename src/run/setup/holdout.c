@@ -5,19 +5,23 @@
  *     auto        a fraction that depends on the data; the run stores that fraction
  *
  * The stored option and the seed therefore identify the held-out rows.  A block order holds out
- * a part of each block instead: data/order/layout.c. */
+ * a part of each block instead: data/order/layout.c.  On data that has changed since an earlier run, that run's
+ * record decides: data/split/continued.c. */
 
 #include "data/holdout.h"
 
 #include "base/declaration.h"
 #include "base/spec/pairs.h"
 #include "base/text.h"
+#include "data/files/list.h"
 #include "run/config/config.h"
 #include "run/data/order.h"
 #include "run/internals.h"
 #include "run/plan/request.h"
+#include "run/setup/earlier_samples.h"
 #include "run/setup/setup.h"
 
+#include <inttypes.h>
 #include <math.h>
 #include <string.h>
 
@@ -48,12 +52,27 @@ tally_status run_stratify(tally_run *run, const tally_saved_schema *earlier)
     TALLY_TRY(tally_holdout_parse(run->options->holdout, &size));
     if (isnan(size)) size = tally_holdout_default(s);
     if (size > 0) drop_validation_files(run);
-    if (run_follows_blocks(run) || !tally_source_has_classes(s) ||
-        !(size > 0 && size < 1))
-        return TALLY_OK;
-    return tally_source_stratify(s,
-                                 earlier->found ? earlier->apart : run->options->seed,
-                                 tally_holdout_count(size, s->train_count));
+    const uint64_t seed = earlier->found ? earlier->apart : run->options->seed;
+    earlier_samples *e = run_internals_of(run)->samples;
+
+    if (!e || !e->follows_record)
+        return run_follows_blocks(run) ? TALLY_OK
+                                       : tally_source_stratify(s, seed, size);
+    e->split = (tally_continued_split){
+        &e->record, size, seed, !run->resume && !run->like, run_follows_blocks(run)};
+    TALLY_TRY(tally_source_continue_split(s, &e->split));
+    if (e->split.is_new_run && size > 0 && !e->split.held_out &&
+        request_overrides(run->config, "validate"))
+        return run_refuse_validation(run, "0");
+    return TALLY_OK;
+}
+
+tally_status run_refuse_validation(const tally_run *run, const char *allowed)
+{
+    return TALLY_FAIL(
+        MISMATCH,
+        "the run would validate on samples that %s has trained on; use --validate %s, or other samples as --validation-data",
+        run->options->start, allowed);
 }
 
 tally_status run_size_holdout(tally_run *run)
@@ -74,7 +93,36 @@ tally_status run_size_holdout(tally_run *run)
                               used ? "; " : "");
         }
     }
-    return tally_config_hold_out(run, size, tally_holdout_count(size, s->train_count));
+    const earlier_samples *e = run_internals_of(run)->samples;
+
+    return tally_config_hold_out(run, size,
+                                 e && e->follows_record
+                                     ? e->split.held_out
+                                     : tally_holdout_count(size, s->train_count));
+}
+
+tally_status run_omit_trained_samples(tally_run *run)
+{
+    const earlier_samples *e = run_internals_of(run)->samples;
+    uint64_t *const count[] = {[TALLY_VALIDATE] = &run->sampler.validate_count,
+                               [TALLY_TEST] = &run->sampler.test_count};
+
+    for (tally_split split = TALLY_VALIDATE; e && split <= TALLY_TEST; split++) {
+        const uint64_t omitted = e->split.omitted[split];
+        size_t used = strlen(run->source.note);
+
+        if (!omitted) continue;
+        *count[split] -= omitted;
+        if (!*count[split] && e->split.is_new_run)
+            return TALLY_FAIL(MISMATCH, "%s has trained on all %s samples; name others",
+                              run->options->start, tally_split_words[split]);
+        tally_text_append(run->source.note, sizeof run->source.note, &used,
+                          "%sleft out: %" PRIu64
+                          " %s sample%s that the model has been trained on",
+                          used ? "; " : "", omitted, tally_split_words[split],
+                          tally_text_plural(omitted));
+    }
+    return TALLY_OK;
 }
 
 /* A stored run opens whatever its options. */

@@ -23,6 +23,7 @@
 #include "run/health/end_of_turn.h"
 #include "run/internals.h"
 #include "run/setup/batch_norm.h"
+#include "run/setup/earlier_samples.h"
 #include "run/setup/setup.h"
 #include "run/setup/stages.h"
 #include "run/setup/transfer.h"
@@ -67,6 +68,7 @@ static tally_status open_sampler(tally_run *run, const tally_saved_schema *earli
     TALLY_TRY(run_size_holdout(run));
     TALLY_TRY(tally_sampler_open(&run->sampler, run->f->source, o->seed, o->validate,
                                  o->batch * o->accumulate, run->workers));
+    TALLY_TRY(run_omit_trained_samples(run));
     if (earlier->skips_validation) run_stop_validating(run);
     TALLY_TRY(run_check_early_stop(run));
     run->sampler.anew = o->sampling == 1;
@@ -265,6 +267,7 @@ void run_close_objective(tally_run *run)
     if (run->internals) {
         run_task_close(&run_internals_of(run)->task);
         run_close_order(run);
+        run_close_samples(run);
         free(run_internals_of(run)->statistics.buffers);
         tally_class_weights_close(&run_internals_of(run)->class_weights);
     }

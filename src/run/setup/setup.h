@@ -31,8 +31,16 @@ tally_status run_count_classes(tally_run *run);
 tally_status run_stratify(tally_run *run, const tally_saved_schema *earlier);
 tally_status run_size_holdout(tally_run *run);
 
-/* holdout_choice.c: once the data is open, decides what a new run validates on.  Collective. */
+/* holdout.c: returns TALLY_MISMATCH.  allowed: the --validate that holds out no trained samples. */
+tally_status run_refuse_validation(const tally_run *run, const char *allowed);
+
+/* holdout_choice.c: once the data is open, decides what the run validates on.  Collective, but local in an
+ * evaluation. */
 tally_status run_choose_holdout(tally_run *run, tally_saved_schema *earlier);
+
+/* holdout.c: once the sampler is open, takes the samples that the initial weights were trained on out of the
+ * data's own validation and test sets.  Local. */
+tally_status run_omit_trained_samples(tally_run *run);
 
 /* holdout.c: once the sampler is open, refuses --early-stop without a validation set.  Local. */
 tally_status run_check_early_stop(const tally_run *run);

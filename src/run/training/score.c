@@ -18,6 +18,7 @@
 #include "run/internals.h"
 #include "run/metrics/metrics.h"
 #include "run/metrics/rewards.h"
+#include "run/setup/earlier_samples.h"
 #include "run/setup/stages.h"
 #include "run/training/interrupt.h"
 #include "run/training/team.h"
@@ -149,6 +150,8 @@ tally_status run_score_initial(tally_run *run, tally_split split, uint64_t max,
 tally_status run_score_split(tally_run *run, tally_split split, tally_score *score,
                              double *auc)
 {
+    *score = (tally_score){0};
+    TALLY_TRY(run_check_scored_split(run, split));
     const run_task *task = &run_internals_of(run)->task;
     double begin = tally_trace_enter(run->comm);
 

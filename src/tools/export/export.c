@@ -10,6 +10,7 @@
 
 #include "base/allocation.h"
 #include "base/declaration.h"
+#include "data/split/fingerprints.h"
 #include "model/precision/precision.h"
 #include "model/pretrained/pretrained.h"
 #include "model/tuning/tuning.h"
@@ -141,7 +142,7 @@ static tally_status describe(const tally_inference *m, char **text)
                                   kept, TALLY_TORCH_ORDER_KEY, TALLY_TORCH_ORDER);
 
     /* These tell which samples the model has been trained on. */
-    copy_keys(json, m->description, "held_out blocks validates files");
+    copy_keys(json, m->description, "held_out blocks validates continues_split files");
     if (json_object_get(json, "blocks")) copy_keys(kept, options, "shards");
     json_object_set_new(json, "python_labels", labels);
     TALLY_TRY(portable_description(json));
@@ -165,6 +166,9 @@ static tally_status export_file(tally_inference *model, const export_request *r)
             model->path);
     json_auto_t *portable = json_deep_copy(model->schema);
 
+    json_object_del(
+        portable,
+        TALLY_SAMPLES_KEY); /* it would reveal which samples were trained on */
     TALLY_TRY(portable_schema(portable));
     TALLY_SCOPED char *description = NULL;
     TALLY_SCOPED char *classes =

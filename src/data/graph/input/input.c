@@ -242,20 +242,6 @@ static bool uses_own_split(const graph_input *in)
     return false;
 }
 
-/* A random split changes with the labels and with the order of the nodes. */
-static void compare_split(const graph_input *in, const tally_graph_split *p)
-{
-    const json_t *stored = json_object_get(in->own, "training_nodes");
-    const json_int_t hash =
-        (uint32_t)XXH3_64bits(p->node, p->count[TALLY_TRAIN] * sizeof *p->node);
-
-    if (in->is_new) json_object_set_new(in->own, "training_nodes", json_integer(hash));
-    if (stored && json_integer_value(stored) != hash)
-        tally_note_warn(
-            in->source,
-            "the random split differs from that of the model's first run, so validation and test nodes may have been trained on; --data.split gives a fixed one");
-}
-
 static tally_status read_split(graph_input *in, const char *path)
 {
     __attribute__((cleanup(tally_npz_close))) tally_npz z = {0};
@@ -295,13 +281,17 @@ tally_status graph_input_split(graph_input *in, tally_graph_split *p)
     const bool is_partial = is_given && g->split && !in->needs_whole_split &&
                             (!tally_graph_split_count(g, TALLY_TRAIN, false) ||
                              (!o->split && (o->validate > 0 || o->test > 0)));
+    bool is_drawn[TALLY_GRAPH_SPLITS];
 
+    for (int split = 0; split < TALLY_GRAPH_SPLITS; split++)
+        is_drawn[split] =
+            !is_given || (is_partial && !tally_graph_split_count(g, split, true));
     if (is_partial) TALLY_TRY(complete_split(in, labeled));
     TALLY_TRY(is_given ? tally_graph_split_list(p, g) : draw_split(in, labeled, p));
+    TALLY_TRY(graph_keep_split(in, is_drawn, p));
     if (!p->count[TALLY_TRAIN])
         return TALLY_FAIL(FORMAT, "%s: the training split has no node with a label",
                           o->file);
-    if (!is_given || is_partial) compare_split(in, p);
     if (is_given && g->splits > 1)
         graph_remark(
             in,

@@ -18,7 +18,7 @@
  *                                      size, and outside gnn-benchmark; it is never completed
  *     "random_split": "one_pass"       see tally_graph_split_random
  *
- * A table of nodes adds "label", and the keys that node_table.c describes. */
+ * A table of nodes adds "label", and the keys that node_table.c describes.  kept_split.c adds "samples". */
 
 #ifndef TALLY_DATA_GRAPH_INPUT_INPUT_H
 #define TALLY_DATA_GRAPH_INPUT_INPUT_H
@@ -72,6 +72,11 @@ static inline bool graph_schema_says(const graph_input *in, const char *key,
 
 /* p <- the split of the options, or else that of the data, or else a random one. */
 tally_status graph_input_split(graph_input *in, tally_graph_split *p);
+
+/* kept_split.c: changes the sets of p that were drawn at random to those of the earlier run, and records p in the
+ * schema. */
+tally_status graph_keep_split(graph_input *in, const bool is_drawn[TALLY_GRAPH_SPLITS],
+                              tally_graph_split *p);
 
 void graph_remark(graph_input *in, const char *format, ...) TALLY_PRINTF(2, 3);
 

@@ -1,0 +1,33 @@
+/* continued.h — the split of a source that shares samples with an earlier run. */
+
+#ifndef TALLY_DATA_SPLIT_CONTINUED_H
+#define TALLY_DATA_SPLIT_CONTINUED_H
+
+#include "data/split/fingerprints.h"
+
+typedef struct tally_continued_split {
+    const tally_split_record *earlier;
+    double size;     /* of the validation set, as in data/holdout.h */
+    uint64_t seed;   /* with which the sampler holds rows out */
+    bool is_new_run; /* otherwise only recorded samples are held out, and all of them */
+    bool has_blocks; /* the sampler will follow the blocks */
+
+    /* The results.  The omitted rows are the last ones of the source's own validation and test sets. */
+    uint64_t held_out, omitted[3];
+} tally_continued_split;
+
+/* How the samples of a source relate to a record. */
+typedef struct tally_split_match {
+    uint64_t order; /* see tally_marked_rows */
+    size_t held_out,
+        fresh;    /* rows of the training set that were held out, and that are new */
+    size_t moved; /* rows of the other sets that have left the training set */
+} tally_split_match;
+
+tally_status tally_split_match_find(tally_split_match *m, const tally_source *s,
+                                    const tally_split_record *earlier);
+
+/* Renumbers the rows of s, so that a sampler that holds out c->held_out rows takes no trained ones. */
+tally_status tally_source_continue_split(tally_source *s, tally_continued_split *c);
+
+#endif

@@ -1,0 +1,170 @@
+/* rows.c — the fingerprints of a source's rows.
+ *
+ * They cover what the model gets.  A run that builds on another reads its data with that run's schema, so a
+ * sample has the same fingerprint in any file, format and position. */
+
+#include "data/split/rows.h"
+
+#include "base/allocation.h"
+#include "base/declaration.h"
+#include "data/holdout.h"
+#include "data/sequences.h"
+#include "data/source.h"
+#include "data/sparse_rows.h"
+#include "data/split/renumbered.h"
+
+#include <stdlib.h>
+
+static const double max_dense_values = 0x1p28;
+
+bool tally_source_has_fingerprints(const tally_source *s)
+{
+    if (!s->ops || s->train_count > TALLY_RECORDED_SAMPLES_MAX) return false;
+    if (tally_sequences_of(s) || tally_sparse_source_of(s)) return true;
+    return s->labels <= 1 && !(s->label_bytes[TALLY_TRAIN] > 0) &&
+           !tally_provides(&s->ops->about, NULL, "graph_nodes") &&
+           (double)s->train_count * (double)s->features <= max_dense_values;
+}
+
+/* ---- one row ---- */
+
+typedef struct reader {
+    const tally_source *source;
+    tally_split split;
+    tally_real *dense;
+    tally_sparse_batch sparse;
+    tally_strbuf tokens;
+} reader;
+
+static void close_reader(reader *r)
+{
+    free(r->dense);
+    tally_sparse_batch_close(&r->sparse);
+    tally_strbuf_close(&r->tokens);
+}
+
+static tally_status mark_sequence(reader *r, tally_marked_row *m)
+{
+    tally_sequence example;
+
+    TALLY_TRY(tally_sequence_read(r->source, r->split, m->row, &example));
+    r->tokens.n = 0;
+    uint32_t *token = tally_strbuf_extend(&r->tokens, example.count * sizeof *token);
+
+    TALLY_TRY(tally_strbuf_status(&r->tokens));
+    for (size_t i = 0; i < example.count; i++)
+        token[i] = example.token[i] & ~TALLY_COUNTED;
+    m->fingerprint = tally_fingerprint(token, r->tokens.n, 0);
+    return TALLY_OK;
+}
+
+/* The entries may come in any order. */
+static tally_status mark_sparse(reader *r, tally_marked_row *m)
+{
+    const tally_sparse_batch *x = &r->sparse;
+    uint64_t sum = 0;
+
+    TALLY_TRY(
+        tally_sparse_fetch(r->source, r->split, &m->row, 1, &r->sparse, &m->label));
+    for (size_t k = 0; k < x->entries; k++)
+        sum += tally_fingerprint(&x->value[k], sizeof *x->value, x->index[k]);
+    m->fingerprint = tally_fingerprint(&sum, sizeof sum, 0);
+    return TALLY_OK;
+}
+
+/* The padding of a text depends on the other texts. */
+static tally_status mark_dense(reader *r, tally_marked_row *m)
+{
+    const tally_source *s = r->source;
+    const bool is_padded = !s->shape[0] && s->shape[2];
+    size_t n = s->features;
+
+    TALLY_TRY(s->ops->fetch(s, r->split, &m->row, 1, r->dense, &m->label));
+    while (is_padded && n > 0 && r->dense[n - 1] < 0)
+        n--;
+    m->fingerprint = tally_fingerprint(r->dense, n * sizeof *r->dense, 0);
+    return TALLY_OK;
+}
+
+/* ---- all rows ---- */
+
+static uint64_t hash_position(const tally_source *s, tally_split split,
+                              const tally_marked_row *m)
+{
+    uint64_t original;
+    const uint64_t facts[] = {*tally_original_rows(s, split, &m->row, 1, &original),
+                              (uint64_t)m->label};
+
+    return tally_fingerprint(facts, sizeof facts, m->fingerprint);
+}
+
+tally_status tally_marked_rows_read(tally_marked_rows *m, const tally_source *s,
+                                    tally_split split)
+{
+    const size_t counts[] = {[TALLY_TRAIN] = s->train_count,
+                             [TALLY_VALIDATE] = s->validate_count,
+                             [TALLY_TEST] = s->test_count};
+    tally_status (*const mark)(reader *, tally_marked_row *) =
+        tally_sequences_of(s)       ? mark_sequence
+        : tally_sparse_source_of(s) ? mark_sparse
+                                    : mark_dense;
+    __attribute__((cleanup(close_reader)))
+    reader r = {s, split,
+                tally_allocate(mark == mark_dense ? s->features : 0, sizeof *r.dense)};
+
+    *m = (tally_marked_rows){tally_allocate(counts[split], sizeof *m->at),
+                             counts[split]};
+    if (!m->at || !r.dense)
+        return TALLY_FAIL(MEMORY, "no memory for the hashes of %zu samples", m->count);
+    for (size_t i = 0; i < m->count; i++) {
+        m->at[i] = (tally_marked_row){.row = i};
+        TALLY_TRY(mark(&r, &m->at[i]));
+        if (!tally_source_has_classes(s)) m->at[i].label = 0;
+        m->order ^= hash_position(s, split, &m->at[i]);
+    }
+    return TALLY_OK;
+}
+
+void tally_marked_rows_close(tally_marked_rows *m)
+{
+    free(m->at);
+    *m = (tally_marked_rows){0};
+}
+
+static tally_status add_omitted(tally_fingerprints *f, const tally_source *s,
+                                const tally_sampler *p)
+{
+    TALLY_SCOPED_MARKED_ROWS m = {0};
+
+    TALLY_TRY(tally_marked_rows_read(&m, s, TALLY_TEST));
+    for (size_t i = p->test_count; i < m.count; i++)
+        tally_fingerprints_add(f, m.at[i].fingerprint);
+    return TALLY_OK;
+}
+
+tally_status tally_rows_record_print(tally_split_record *r, const tally_source *s,
+                                     const tally_sampler *p, json_t **json)
+{
+    TALLY_SCOPED_MARKED_ROWS m = {0};
+    TALLY_SCOPED bool *is_held_out =
+        tally_allocate(s->train_count, sizeof *is_held_out);
+    tally_sampler alone = *p;
+
+    if (!is_held_out)
+        return TALLY_FAIL(MEMORY, "no memory for a list of %zu samples",
+                          s->train_count);
+    TALLY_TRY(tally_marked_rows_read(&m, s, TALLY_TRAIN));
+    alone.size = 1;
+    for (uint64_t i = 0, row; p->held_out && i < p->validate_count; i++) {
+        tally_sampler_rows(&alone, TALLY_VALIDATE, 0, i, 1, &row);
+        is_held_out[row] = true;
+    }
+    for (size_t i = 0; i < m.count; i++)
+        tally_fingerprints_add(&r->of[is_held_out[i] ? TALLY_VALIDATE : TALLY_TRAIN],
+                               m.at[i].fingerprint);
+    if (p->test_count < s->test_count) TALLY_TRY(add_omitted(&r->of[TALLY_TEST], s, p));
+    *json = tally_split_record_print(r);
+    if (json_object_set_new(*json, "order", json_integer((json_int_t)m.order)))
+        return TALLY_FAIL(MEMORY, "no memory for a record of samples");
+    return TALLY_OK;
+}
