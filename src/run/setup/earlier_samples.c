@@ -52,7 +52,7 @@ static tally_status compare_files(const tally_run *run,
         return TALLY_OK;
     const uint64_t hash = run_earlier_data_hash(run, description);
 
-    if (hash && hash != run->source.hash) *relation = FILES_CHANGED;
+    if (hash) *relation = hash == run->source.hash ? FILES_IDENTICAL : FILES_CHANGED;
     return TALLY_OK;
 }
 
@@ -138,7 +138,8 @@ static tally_status compare_samples(const tally_run *run,
     const bool is_resized = run->like && request_overrides(run->config, "validate");
     const bool is_same = files == FILES_IDENTICAL || files == FILES_SAME;
 
-    e->has_overlap = files != FILES_IDENTICAL && has_overlap(run, description, files);
+    e->has_overlap = !(run->like && files == FILES_IDENTICAL) &&
+                     has_overlap(run, description, files);
     e->relation = is_same && !was_continued  ? SAMPLES_SAME
                   : files == FILES_UNRELATED ? SAMPLES_UNRELATED
                                              : SAMPLES_UNKNOWN;

@@ -154,6 +154,11 @@ done
 "$TALLY" export first -o graph.safetensors >out 2>&1 || fail "export: $(<out)"
 expect 8 "may have been trained on the test samples" "$TALLY" eval graph.safetensors
 
+# Another size draws other nodes, without the trained ones.
+first "${data[@]}" --data.per_class 20 --data.test 50
+second "${data[@]}" --data.per_class 20 --data.test 100
+equal "$(score loss second)" "$(field test_loss <out)" "eval of a larger test set"
+
 # ---- images ----
 
 image() {

@@ -1,6 +1,6 @@
 /* kept_split.c — keeps the split of a graph's nodes when the graph changes.
  *
- *     "samples": {"by_features": ..., "by_id": ..., "labels": ..., "options": ...}
+ *     "samples": {"by_features": ..., "by_id": ..., "labels": ..., "options": ..., "drawn": ...}
  *
  * A node is recognized by its features if no other node has them, and otherwise by its ID or its number.  The IDs
  * count only if a sample of them still has the same labels: the nodes may have been numbered anew, or this may be
@@ -30,8 +30,10 @@ typedef struct keeper {
     const tally_edges *graph;
     node_keys *of; /* each node */
     tally_split_record by_features, by_id;
-    bool
-        is_renumbered; /* the IDs have other labels, and no features identify the nodes */
+    json_int_t options,
+        drawn;    /* hashes of the split's options, and of the split that they give */
+    bool repeats; /* the record replaces that split */
+    bool is_renumbered; /* the IDs have other labels, and features identify few nodes */
 } keeper;
 
 static void close_keeper(keeper *k)
@@ -104,8 +106,9 @@ static tally_status read_record(keeper *k, const json_t *record)
     if (same_features < min_same_features * fmin(labeled, (double)recorded))
         tally_split_record_close(&k->by_features);
     if (same_labels < min_same_labels * sampled) {
+        k->is_renumbered =
+            2 * recorded < tally_fingerprints_count(&k->by_id.of[TALLY_TRAIN]);
         tally_split_record_close(&k->by_id);
-        k->is_renumbered = !recorded;
     }
     for (node_keys *n = k->of; n < k->of + g->nodes; n++) {
         n->earlier = (int8_t)tally_split_record_find(&k->by_features, n->features);
@@ -130,6 +133,18 @@ static json_int_t hash_options(const graph_options *o,
     return (json_int_t)tally_fingerprint(sizes, sizeof sizes, o->seed);
 }
 
+static json_int_t hash_split(const keeper *k, const tally_graph_split *p)
+{
+    uint64_t hash = tally_fingerprint(p->count, sizeof p->count, 0);
+
+    for (size_t i = 0; i < p->total; i++) {
+        const uint64_t keys[] = {k->of[p->node[i]].features, k->of[p->node[i]].id};
+
+        hash = tally_fingerprint(keys, sizeof keys, hash);
+    }
+    return (json_int_t)hash;
+}
+
 static bool has_earlier_held_out(const keeper *k)
 {
     for (size_t v = 0; v < k->graph->nodes; v++)
@@ -141,7 +156,7 @@ static bool has_earlier_held_out(const keeper *k)
 /* With `repeats`, the drawn sets become those of the record; otherwise they only lose their trained nodes.  Returns
  * whether a given validation or test set has a trained node. */
 static bool move_nodes(const keeper *k, const bool is_drawn[TALLY_GRAPH_SPLITS],
-                       bool repeats, int8_t *where)
+                       int8_t *where)
 {
     const tally_edges *g = k->graph;
     bool has_overlap = false, leaves_out = false;
@@ -156,11 +171,11 @@ static bool move_nodes(const keeper *k, const bool is_drawn[TALLY_GRAPH_SPLITS],
         if (g->label[v] == TALLY_NO_LABEL) continue;
         if (is_held_out && !is_drawn[where[v]])
             has_overlap |= earlier == TALLY_TRAIN;
-        else if (repeats && earlier != TALLY_UNRECORDED && is_drawn[earlier])
+        else if (k->repeats && earlier != TALLY_UNRECORDED && is_drawn[earlier])
             where[v] = earlier;
-        else if (repeats && leaves_out)
+        else if (k->repeats && leaves_out)
             where[v] = TALLY_IN_NO_SPLIT;
-        else if (is_held_out && (repeats || earlier == TALLY_TRAIN))
+        else if (is_held_out && (k->repeats || earlier == TALLY_TRAIN))
             where[v] = TALLY_TRAIN;
     }
     return has_overlap;
@@ -186,8 +201,7 @@ static tally_status find_shared(const keeper *k, tally_fingerprints *shared)
 }
 
 /* The nodes that earlier runs have trained on stay in the record. */
-static tally_status write_record(keeper *k, const tally_graph_split *p,
-                                 json_int_t options, json_t *schema)
+static tally_status write_record(keeper *k, const tally_graph_split *p, json_t *schema)
 {
     TALLY_SCOPED_FINGERPRINTS shared = {0}, labels = {0};
     const size_t step = p->total / LABEL_SAMPLES + 1;
@@ -209,10 +223,11 @@ static tally_status write_record(keeper *k, const tally_graph_split *p,
             tally_fingerprints_add(&labels, hash_label(k, p->node[i]));
         }
     }
-    json_t *record = json_pack("{s:o, s:o, s:o, s:I}", "by_features",
+    json_t *record = json_pack("{s:o, s:o, s:o, s:I, s:I}", "by_features",
                                tally_split_record_print(&k->by_features), "by_id",
                                tally_split_record_print(&k->by_id), "labels",
-                               tally_fingerprints_print(&labels), "options", options);
+                               tally_fingerprints_print(&labels), "options", k->options,
+                               "drawn", k->repeats ? 0 : k->drawn);
 
     return json_object_set_new(schema, TALLY_SAMPLES_KEY, record)
                ? TALLY_FAIL(MEMORY, "no memory for a schema")
@@ -225,7 +240,7 @@ static json_int_t hash_training_nodes(const tally_graph_split *p)
 }
 
 static tally_status follow_record(keeper *k, const bool is_drawn[TALLY_GRAPH_SPLITS],
-                                  bool has_same_options, tally_graph_split *p,
+                                  const json_t *record, tally_graph_split *p,
                                   bool *has_overlap)
 {
     tally_edges moved = *k->graph;
@@ -238,8 +253,10 @@ static tally_status follow_record(keeper *k, const bool is_drawn[TALLY_GRAPH_SPL
     for (int split = TALLY_TRAIN; split <= TALLY_TEST; split++)
         for (size_t i = 0; i < p->count[split]; i++)
             where[*node++] = (int8_t)split;
-    *has_overlap =
-        move_nodes(k, is_drawn, has_same_options && has_earlier_held_out(k), where);
+    k->repeats = json_integer_value(json_object_get(record, "options")) == k->options &&
+                 json_integer_value(json_object_get(record, "drawn")) != k->drawn &&
+                 has_earlier_held_out(k);
+    *has_overlap = move_nodes(k, is_drawn, where);
     moved.split = where;
     tally_graph_split_close(p);
     return tally_graph_split_list(p, &moved);
@@ -251,21 +268,21 @@ tally_status graph_keep_split(graph_input *in, const bool is_drawn[TALLY_GRAPH_S
     __attribute__((cleanup(close_keeper))) keeper k = {in->graph};
     const json_t *record = json_object_get(in->schema, TALLY_SAMPLES_KEY),
                  *training = json_object_get(in->own, "training_nodes");
-    const json_int_t options = hash_options(in->options, is_drawn);
     const bool draws =
         is_drawn[TALLY_TRAIN] || is_drawn[TALLY_VALIDATE] || is_drawn[TALLY_TEST];
     bool has_overlap = false;
 
-    if (record || p->total <= TALLY_RECORDED_SAMPLES_MAX) TALLY_TRY(find_keys(&k));
+    if (record || p->total <= TALLY_RECORDED_SAMPLES_MAX) {
+        TALLY_TRY(find_keys(&k));
+        k.options = hash_options(in->options, is_drawn);
+        k.drawn = hash_split(&k, p);
+    }
     if (record) {
         TALLY_TRY(read_record(&k, record));
-        TALLY_TRY(follow_record(
-            &k, is_drawn,
-            json_integer_value(json_object_get(record, "options")) == options, p,
-            &has_overlap));
+        TALLY_TRY(follow_record(&k, is_drawn, record, p, &has_overlap));
     }
     /* Nodes that cannot be recognized need the same random split. */
-    if (draws && training && (!record || k.is_renumbered) &&
+    if (draws && training && (!record || (k.is_renumbered && !k.repeats)) &&
         p->total > p->count[TALLY_TRAIN])
         has_overlap |= json_integer_value(training) != hash_training_nodes(p);
     if (draws)
@@ -274,5 +291,5 @@ tally_status graph_keep_split(graph_input *in, const bool is_drawn[TALLY_GRAPH_S
     json_object_del(in->schema, TALLY_OVERLAP_KEY);
     if (has_overlap && json_object_set_new(in->schema, TALLY_OVERLAP_KEY, json_true()))
         return TALLY_FAIL(MEMORY, "no memory for a schema");
-    return k.of ? write_record(&k, p, options, in->schema) : TALLY_OK;
+    return k.of ? write_record(&k, p, in->schema) : TALLY_OK;
 }
