@@ -71,7 +71,7 @@ def test_ddp_stops_reducing_when_closed_or_deleted():
 
 def test_ddp_votes_on_accumulated_gradients():
     for flags in (False, True), (True, True):
-        model = DDP(nn.Linear(1, 1, bias=False), exchange="vote:feedback=0")
+        model = DDP(nn.Linear(1, 1, bias=False), exchange="vote:feedback=0", scale_signs=False)
         for x, model.require_backward_grad_sync in zip((.01, -.5), flags):
             model(torch.tensor([x])).sum().backward()
         assert model.module.weight.grad.item() == -1

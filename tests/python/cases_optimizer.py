@@ -207,7 +207,7 @@ def test_grad_scaler():
         assert scalers[False].get_scale() == scalers[True].get_scale() == 32768
 
     model, scaler = net(), torch.amp.GradScaler("cpu")
-    optimizer = tally.DistributedOptimizer(sgd(model), model, exchange="vote")
+    optimizer = tally.DistributedOptimizer(sgd(model), model, exchange="vote", scale_signs=False)
     scaler.scale(loss_of(model, MINE)).backward()
     optimizer.synchronize()
     with raises("scaler.unscale_(optimizer) before"):

@@ -125,8 +125,8 @@ def test_shard_weights_uneven_batches():
 
 
 def test_ranks_without_a_batch_do_not_count():
-    for options, expected in (({"exchange": "vote"}, 1), ({"aggregate": "median"}, None),
-                              ({"exchange": "vote", "overlap": True}, 1), ({}, None)):
+    signs = {"exchange": "vote", "scale_signs": False}
+    for options, expected in (signs, 1), ({"aggregate": "median"}, None), ({**signs, "overlap": True}, 1), ({}, None):
         for batches in range(1, SIZE):
             model = nn.Linear(8, 1, bias=False)
             optimizer = tally.DistributedOptimizer(sgd(model), model, **options)

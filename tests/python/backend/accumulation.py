@@ -88,18 +88,26 @@ def test_the_runner():
 
 
 def test_the_hook():
-    expect_sum(lambda: hooked(exchange="vote", scale_signs=True))
+    expect_sum(lambda: hooked(exchange="vote"))
     expect_sum(lambda: hooked(exchange="vote:feedback=0.8", scale_signs=True))
 
 
-def test_unscaled_signs_stay_signs():
-    model = hooked(exchange="vote")
-    for number, x in enumerate(X):
-        with warnings.catch_warnings(record=True) as caught:
-            warnings.simplefilter("always")
-            backward(model, x)
-        assert gradient(model).abs().eq(1).all()
-        assert any("no_sync()" in str(warning.message) for warning in caught) == (number > 0)
+def test_unscaled_signs_are_averaged():
+    """The signs of a short tensor may all cancel, which looks like a cleared gradient."""
+    def matrices(model):
+        return torch.cat([p.grad.flatten() for p in model.parameters() if p.dim() > 1])
+
+    apart, together = (hooked(exchange="vote", scale_signs=False) for _ in range(2))
+    for _ in range(2):
+        signs = []
+        together.zero_grad()
+        for x in X:
+            apart.zero_grad()
+            backward(apart, x)
+            signs.append(matrices(apart))
+            assert signs[-1].abs().eq(1).all()
+            backward(together, x)
+            torch.testing.assert_close(matrices(together), torch.stack(signs).mean(0))
 
 
 def test_a_program_that_scales_the_result():

@@ -32,6 +32,7 @@ dist.init_process_group("gloo")
 RANK, SIZE = dist.get_rank(), dist.get_world_size()
 RUNNER = next(o for o in gc.get_objects() if type(o) is TwoLevels)
 METHODS = {"vote": {"exchange": "vote"}, "powersgd": {"exchange": "powersgd"}, "top-k": {"compression": "topk:k=0.1"}}
+SIGNS = {"exchange": "vote", "scale_signs": False}
 STEPS, WARMUP, RATE = 100, 20, 0.02
 gc.freeze()
 
@@ -186,10 +187,10 @@ def test_every_interface_learns_as_exact_gradients_do():
     assert not (worse := {cell: loss for cell, loss in table.items() if not loss < 2 * exact}), (exact, worse)
 
 
-def test_the_strategy_vote_has_the_gradients_of_the_runner():
+def test_every_spelling_of_the_vote_has_the_gradients_of_the_runner():
     results = []
     for interface, options in ((runner_with_groups, METHODS["vote"]), *itertools.product(
-            (hook, optimizer_wrapper, overlapping_wrapper, module_wrapper), [{"strategy": "vote"}])):
+            (hook, optimizer_wrapper, overlapping_wrapper, module_wrapper), [{"strategy": "vote"}, {"exchange": "vote"}])):
         torch.manual_seed(1)
         net, optimizer = interface(model := nn.Linear(16, 8, bias=False), options, lambda m: torch.optim.SGD(m.parameters(), 0.1))
         for step in range(10):
@@ -279,8 +280,7 @@ def test_a_changing_loss_scale_changes_no_bit():
     for interface, options in combinations(runner_with_groups, hook, module_wrapper, optimizer_wrapper):
         results = []
         for is_scaled in False, True:
-            net, optimizer = interface(model := classifier(), {"strategy": "vote"} if interface is not runner_with_groups
-                                       and options is METHODS["vote"] else options)
+            net, optimizer = interface(model := classifier(), options)
             scaler = torch.amp.GradScaler("cpu", init_scale=16, growth_factor=4, growth_interval=1, enabled=is_scaled)
             for step in range(4):
                 optimizer.zero_grad()
@@ -369,7 +369,7 @@ def test_a_resized_parameter_is_refused():
 
 def test_gradients_keep_their_scale_and_tables_have_records():
     folder = pathlib.Path(tally.torch.broadcast_object(tempfile.mkdtemp(dir=sys.argv[1])))
-    net, optimizer = optimizer_wrapper(model := classifier(), {"exchange": "vote", "output": str(folder / "run")})
+    net, optimizer = optimizer_wrapper(model := classifier(), {**SIGNS, "output": str(folder / "run")})
     train(net, optimizer, range(3))
     optimizer.close()
     used = model[0].weight.grad[TOKENS[2].unique()]
@@ -408,7 +408,7 @@ def test_the_vote_learns_tables_that_the_program_indexes_itself():
 
 def test_a_spike_on_one_rank_does_not_scale_the_signs_of_a_table():
     for interface in hook, optimizer_wrapper, overlapping_wrapper, module_wrapper:
-        net, optimizer = interface(model := classifier(), METHODS["vote"])
+        net, optimizer = interface(model := classifier(), SIGNS)
         for step in range(8):
             train(net, optimizer, [step], weight=1e6 if (step, RANK) == (4, 0) else 1)
             assert model[0].weight.grad.abs().max() < 30, (interface, step)
@@ -443,8 +443,8 @@ def test_a_count_on_rank_0_is_the_same_vote():
 
 
 def test_a_stored_vote_keeps_its_method():
-    for exchange in "vote:feedback=0", "vote:feedback=0.8":
-        net, optimizer = optimizer_wrapper(model := classifier(), {"exchange": exchange})
+    for options in {"exchange": "vote:feedback=0"}, {"exchange": "vote:feedback=0.8"}, SIGNS:
+        net, optimizer = optimizer_wrapper(model := classifier(), options)
         train(net, optimizer, range(3))
         saved = copy.deepcopy((model.state_dict(), optimizer.state_dict()))
         train(net, optimizer, range(3, 6))
@@ -452,7 +452,7 @@ def test_a_stored_vote_keeps_its_method():
         resumed.load_state_dict(saved[0])
         optimizer.load_state_dict(saved[1])
         train(net, optimizer, range(3, 6))
-        assert torch.equal(weights(resumed), weights(model)), exchange
+        assert torch.equal(weights(resumed), weights(model)), options
 
 
 def test_a_stored_table_keeps_its_blocks():

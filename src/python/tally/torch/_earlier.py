@@ -44,6 +44,11 @@ class Earlier:
         kept = _nonzero_gradients({i: parameter for i, parameter in parameters.items() if i in self.values})
         return self if len(kept) == len(self.values) else Earlier({i: self.values[i] for i in kept})
 
+    def average(self, i: int, gradient: torch.Tensor, passes: int) -> None:
+        """``gradient`` is the earlier values, which are a mean, plus a new result.  Makes it the mean of all ``passes``."""
+        values = _staging.as_real(gradient).view(-1)
+        values.add_(self.values[i].to(values), alpha=passes - 2).div_(passes)
+
     @functools.cached_property
     def digest(self) -> int:
         """A hash of 32 bits, which is the same on every device; 0 if there are no values.

@@ -23,19 +23,19 @@ class Hook:
     factors) survives when DDP rebuilds its buckets.  The first backward pass discovers them.  From
     then on each bucket is sent as soon as it is ready, and the last bucket waits for all of them.
 
-    The vote has error feedback unless it is ``"vote:feedback=0"``.  Unscaled, it returns +1 or -1, except for embedding tables.
+    The vote has error feedback unless it is ``"vote:feedback=0"``.  It keeps your optimizer and learning rate.
     With error feedback, all gradients become NaN if one has overflowed on any rank; unscaled signs only with the key ``feedback``.
     Under a ``GradScaler`` nothing is then sent before the last bucket, so that a skipped step leaves the state unchanged.
     That state follows the scaler's loss scale.  Sparse gradients are averaged by the process group.
-    If gradients accumulate without ``no_sync()``, each pass exchanges its own part and adds the result;
-    only unscaled signs without the key ``feedback`` stay +1 or -1, and need ``no_sync()``.
+    If gradients accumulate without ``no_sync()``, each pass exchanges its own part and adds the result.
+    Unscaled signs are averaged instead, because their sum would multiply the learning rate.
     The hook also works over gloo.
 
     Args:
         comm: The ranks, which must be those of DDP's process group.  Default: all.
-        scale_signs: Multiply each tensor of the result by the mean magnitude of the ranks'
-            gradients.  An exchange that returns signs then works with the learning rate that was
-            tuned for plain gradients.  It is the default if there is a ``strategy``.
+        scale_signs: Multiply signs by the mean magnitude of the ranks' gradients of their tensor.  That is
+            the default, unless a loaded state has unscaled signs.  With ``False`` the vote returns +1 or -1,
+            except for embedding tables, so use a learning rate as for signSGD.
         names: Names of the parameters, for the run folder and for error messages.
         **options: ``strategy``, ``exchange``, ``compression``, ``aggregate``, ``output`` and others, as for
             :class:`tally.Exchange`.
@@ -44,13 +44,14 @@ class Hook:
     def __init__(self, comm: Comm | None = None, *, scale_signs: bool | None = None,
                  names: Mapping[torch.Tensor, str] | None = None, **options: Any) -> None:
         self.comm, self.options, self._method, self._names = comm or default(), options, Method(options).of_gradients(), names or {}
-        self.scale_signs = self._method.scales_signs if scale_signs is None else scale_signs
+        self.scale_signs = scale_signs
         self.__name__ = self.__qualname__ = "tally.torch.Hook"  # PyTorch logs them
         self._segment: Segment | None = None
         self._saved: Mapping[str, Any] = {}  # a loaded state, until the exchange is open
         self._known: set[torch.Tensor] = set()  # the parameters of its model
         self._buckets: list[tuple[list[torch.Tensor], torch.Tensor, Any]] = []  # of this step
         self._waits: list[Callable[[], Any]] = []  # for the buckets that precede the segment
+        self._passes: dict[int, int] = {}  # whose unscaled signs each gradient of the segment has, if several
         self._shares_memory = self._has_bypassed = False
         if not self._method.exact:
             _loss_scale.watch()
@@ -85,7 +86,9 @@ class Hook:
                 self._waits.append(_staging.mark_written(buffer))
         if bucket.is_last():
             self._segment = self._segment or self._open()
-            self._segment.complete(self._sum)
+            earlier = self._segment.complete(self._sum)
+            if self._method.signs and not self._segment.method.scales_signs:
+                self._average_passes(self._segment, earlier)
             for exchange in self._segment.exchanges:
                 exchange.is_checked_by_world = self._uses_backend() and self.comm is default()
             for _, gradients, waiting in self._buckets:
@@ -94,11 +97,17 @@ class Hook:
         return future
 
     def _add(self, segment: Segment, parameters: list[torch.Tensor], gradients: torch.Tensor) -> None:
-        if segment.earlier and self._method.keeps_signs and not self.scale_signs:  # their sum would multiply the learning rate
-            warnings.warn("the gradients hold the signs of an earlier backward pass, which outweigh values below 1: "
-                          "accumulate under no_sync(), or pass scale_signs=True", stacklevel=2)
-            segment.earlier = Earlier()
         segment.add_bucket(parameters, gradients, not (segment.spreads_overflow and _loss_scale.is_active()))
+
+    def _average_passes(self, segment: Segment, earlier: Earlier) -> None:
+        self._passes = {i: self._passes.get(i, 1) + 1 for i in earlier.values}
+        if not earlier:
+            return
+        index_of = {segment.parameters[i]: i for i in earlier.values}
+        for parameters, gradients, _ in self._buckets:
+            for parameter, gradient in zip(parameters, gradients.split([p.numel() for p in parameters])):
+                if (i := index_of.get(parameter)) is not None:
+                    earlier.average(i, gradient, self._passes[i])
 
     def _average_in_group(self, buffer: torch.Tensor) -> torch.Tensor:
         if not self._has_bypassed and not self._method.exact:

@@ -35,21 +35,22 @@ class Method:
     """A method for a program with its own optimizer, whose gradients or updates the library gets.
 
     Attributes:
-        options: As given.
+        options: As given, without ``scale_signs``.
+        scale_signs: That option; ``None`` if it was not given.
         resolved: Every option and key, such as ``"mix.every"``, with the ``derived`` values.
         has: Returns whether a component declares a capability.
         updates_weights: It has local steps or a server, and does not return a gradient.
         exact: The result is the weighted mean, without compression.
         signs: The result is +1 or -1, whatever the magnitude of the gradients.
-        scales_signs: A strategy keeps the meaning of the learning rate, so these get the gradients' magnitude.
+        scales_signs: These get the gradients' magnitude, which keeps the meaning of the learning rate.
         by_rank: Each rank counts once, even if its gradient is zero (vote, robust aggregation).
         has_vote_feedback: The signs of a vote add up to the gradients over several steps.
-        keeps_signs: Unless it is scaled, the result stays +1 or -1 even if gradients accumulate.
-        needs_finite: A gradient that overflowed must not be sent: it would stay in the error feedback.
+        needs_finite: A gradient that overflowed must not be sent: it would stay in the error feedback, or in the scale.
     """
 
     def __init__(self, options: Mapping[str, Any], derived: Mapping[str, str] | None = None) -> None:
         self.options, self.derived = resolve_options(options), dict(derived or {})
+        self.scale_signs: bool | None = self.options.pop("scale_signs", None)
         if self.options.get("strategy") == "auto":
             raise TallyError("strategy auto times the program's steps before it chooses, which only the runner does: use "
                              "python3 -m tally.torch --strategy auto, or name a strategy")
@@ -61,12 +62,17 @@ class Method:
         self.updates_weights = self.has("local_steps") or self.has("server_ranks")
         self.exact, self.is_vote = self.has("exact_mean"), self.has("signs_only")
         self.signs = self.is_vote or self.has("sign_aggregate")
-        self.scales_signs = self.signs and "strategy" in self.options
+        self.scales_signs = self.signs and (self.scale_signs is None or bool(self.scale_signs))
         self.by_rank = self.is_vote or self.has("encoded_messages") and not self.has("plain_mean")
         self.has_vote_feedback = float(self.resolved.get("exchange.feedback", 0)) > 0
         asks_for_feedback = self.has_vote_feedback and "exchange.feedback" in method["given"]
-        self.keeps_signs = self.signs and not asks_for_feedback
         self.needs_finite = asks_for_feedback or self.scales_signs or not self.exact and not self.by_rank
+
+    def scales_signs_of(self, state: Mapping[str, Any]) -> bool:
+        """Returns ``scales_signs`` for a run that continues a state: its learning rate and moments suit only one scale."""
+        if self.scale_signs is not None:
+            return self.scales_signs
+        return self.signs and bool(state.get("scales_signs", "strategy" in self.options))  # the default up to release 2.0
 
     def derive(self, steps: int) -> dict[str, str]:
         """Returns the keys that ``tally train`` changes for a run of so many steps; 0: unknown."""

@@ -47,7 +47,7 @@ class DistributedDataParallel(torch.nn.Module):
         find_unused_parameters: Not needed: unused parameters are always found.
         gradient_as_bucket_view: Not needed: gradients are reduced in place.
         static_graph: Accepted, but not needed.
-        **options: As for :func:`DistributedOptimizer`.
+        **options: ``strategy``, ``scale_signs`` and others, as for :func:`DistributedOptimizer`.
 
     Attributes:
         require_backward_grad_sync: While it is ``False``, gradients accumulate on each rank.

@@ -60,7 +60,7 @@ class Reducer:
 
     Args:
         ranks: The ranks that take part.
-        options: The keyword arguments of :class:`tally.Exchange`.
+        options: The keyword arguments of :class:`tally.Exchange`, and ``scale_signs``.
         owner: The name of the calling operation, for error messages.
     """
 
@@ -77,7 +77,8 @@ class Reducer:
 
     def __reduce__(self) -> tuple[Any, ...]:
         state = self._pending_state if self.closed else self.state_dict()
-        return (Reducer, (self.ranks, unrecorded(self.method.options), self.owner), {"_pending_state": state})
+        options = {**unrecorded(self.method.options), "scale_signs": self.method.scale_signs}
+        return (Reducer, (self.ranks, options, self.owner), {"_pending_state": state})
 
     @property
     def comm(self) -> Comm:
@@ -137,8 +138,9 @@ class Reducer:
         return [tuple(np.flatnonzero(row).tolist()) for row in comm.all_reduce(table)]
 
     def _segment(self, trackers: list[Tracker], comm: Comm, options: Mapping[str, Any]) -> Segment:
+        scale_signs = self.segments[0].method.scales_signs if self.segments else self.method.scale_signs
         return Segment({f"{i}.{self.names[t]}"[:63]: real_shape(t.parameter) for i, t in enumerate(trackers)},
-                       [tracker.parameter for tracker in trackers], comm, options, self.method.scales_signs)
+                       [tracker.parameter for tracker in trackers], comm, options, scale_signs)
 
     def _cover(self, trackers: list[Tracker]) -> None:
         """Opens a segment for those parameters that are in none."""
@@ -147,6 +149,7 @@ class Reducer:
         if new or not self.segments:
             options = unrecorded(self.method.options) if self.segments else self.method.options
             self.segments.append(self._segment(new, self.comm, options))
+            self.method = self.segments[0].method  # which a loaded state may change
             self._members.append({tracker: i for i, tracker in enumerate(new)})
         if self._pending_state:
             state, self._pending_state = self._pending_state, None
