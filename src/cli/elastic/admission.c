@@ -8,7 +8,6 @@
 #include "cli/elastic/policy/placement.h"
 #include "data/messages/advice.h"
 #include "run/checkpoint/checked_json.h"
-#include "run/checkpoint/rewind/rewind.h"
 
 #include <string.h>
 
@@ -78,11 +77,9 @@ static json_t *description_on(const host *h)
     return h ? json_loads(tally_json_text_at(h->hello, "manifest"), 0, NULL) : NULL;
 }
 
-static size_t rewinds_on(const host *h)
+static int64_t rewinds_on(const host *h)
 {
-    json_auto_t *description = description_on(h);
-
-    return rewind_count(json_object_get(description, REWIND_KEY));
+    return message_number(h->hello, "rewinds");
 }
 
 /* A host that was absent when the run went back has only abandoned progress. */
@@ -124,7 +121,7 @@ static tally_status check_folders_empty(const host_table *t)
     return TALLY_OK;
 }
 
-/* The hosts get a manifest with the record of the rewind, and the ranks complete it. */
+/* The ranks go back.  The job needs the options of that checkpoint, and none of the later ones. */
 static tally_status go_back(host_table *t, const json_t *current, json_t **manifest)
 {
     json_auto_t *description = NULL;
@@ -132,7 +129,8 @@ static tally_status go_back(host_table *t, const json_t *current, json_t **manif
 
     TALLY_TRY(resume_point_describe(&t->job->resume, current, &description));
     TALLY_TRY(tally_checked_json_print(description, &text));
-    t->history->saved = (int64_t)rewind_step(json_object_get(description, REWIND_KEY));
+    t->history->saved = 0;
+    t->goes_back = true;
     *manifest = json_string(text);
     return *manifest ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the manifest");
 }
@@ -223,14 +221,66 @@ uint64_t admission_available(const host_table *t)
     return count;
 }
 
-/* With more hosts than ranks, those that may have parts of the checkpoint come first. */
-enum { PRIORITIES = 5 };
-
-static int priority_of(const host_table *t, const host *h)
+bool admission_lacks_host(const host_table *t)
 {
-    if (h->processes && h->proven) return 0;
-    if (holds_run(h)) return step_on(h) >= t->history->saved ? 1 : 2;
-    return h->processes ? 3 : 4;
+    EACH_HOST(h, t)
+    {
+        if (h->state != HOST_READY) return true;
+    }
+    return false;
+}
+
+static bool has_later_checkpoint(const host *a, const host *b)
+{
+    return rewinds_on(a) != rewinds_on(b) ? rewinds_on(a) > rewinds_on(b)
+                                          : step_on(a) > step_on(b);
+}
+
+/* The files of single ranks that a host has of the checkpoint to resume; NULL if it lacks that one. */
+static const json_t *parts_on(const host_table *t, const host *h, const host *newest)
+{
+    if (h->state != HOST_READY) return NULL;
+    if (t->goes_back) return json_object_get(h->hello, "named_parts");
+    return has_later_checkpoint(newest, h) ? NULL : json_object_get(h->hello, "parts");
+}
+
+/* Adds the names to the set, and returns whether one is new. */
+static bool add_parts(json_t *set, const json_t *names)
+{
+    const size_t before = json_object_size(set);
+
+    for (size_t i = 0; i < json_array_size(names); i++)
+        json_object_set_new(set, json_string_value(json_array_get(names, i)),
+                            json_true());
+    return json_object_size(set) > before;
+}
+
+/* With more hosts than ranks, those that have parts of the checkpoint come first. */
+static void set_priorities(host_table *t)
+{
+    json_auto_t *found = json_object();
+    const host *newest = NULL;
+
+    EACH_HOST(h, t)
+    {
+        if (h->state == HOST_READY && (!newest || has_later_checkpoint(h, newest)))
+            newest = h;
+    }
+    EACH_HOST(h, t)
+    {
+        const json_t *parts = parts_on(t, h, newest);
+        const bool has_new_part = add_parts(found, parts);
+
+        if (h->processes && h->proven)
+            h->priority = HOST_HAS_TRAINED;
+        else if (parts)
+            h->priority = has_new_part ? HOST_HAS_NEW_PART : HOST_HAS_CHECKPOINT;
+        else if (holds_run(h))
+            h->priority =
+                step_on(h) >= t->history->saved ? HOST_HAS_SAVED : HOST_HAS_RUN;
+        else
+            h->priority = h->processes ? HOST_IS_MEMBER : HOST_IS_EMPTY;
+    }
 }
 
 /* Only one host leaves per launch: two might hold the only copies of a part. */
@@ -250,13 +300,13 @@ static uint64_t choose_members(host_table *t, uint64_t max_hosts, bool redundant
     uint64_t count = 0;
 
     EACH_HOST(h, t) h->planned = 0;
-    for (int priority = 0; priority < PRIORITIES; priority++)
+    for (host_priority priority = 0; priority <= HOST_IS_EMPTY; priority++)
         EACH_HOST(h, t)
         {
             const bool stays = h->processes && h != leaving && t->job->folder;
 
             if (h->state != HOST_READY || !(h->listed || stays) ||
-                priority_of(t, h) != priority || count == max_hosts)
+                h->priority != priority || count == max_hosts)
                 continue;
             h->planned = 1;
             count++;
@@ -303,6 +353,7 @@ bool admission_plan(host_table *t, bool redundant)
         limit = job->ranks;
     const uint64_t max_hosts = job->needs_one_host ? 1 : limit;
 
+    set_priorities(t);
     EACH_HOST(h, t) members += h->processes > 0;
     const bool may_leave = (redundant && members > 1) || max_hosts == 1;
     uint64_t count = choose_members(t, max_hosts, may_leave);

@@ -23,6 +23,9 @@ held_run admission_compare(const host_table *t, const host *h, const json_t *man
 /* Ready hosts of the latest list. */
 uint64_t admission_available(const host_table *t);
 
+/* Whether a host that the job has known is not ready, and so may return. */
+bool admission_lacks_host(const host_table *t);
+
 /* Sets `planned` of each host, and returns whether that differs from `processes`.  A member
  * that is not listed any more is kept, unless `redundant`: each part of the checkpoint is on
  * two members. */

@@ -14,7 +14,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { MAX_EVENTS = 1000, LAUNCH_BITS = 20 };
+enum { MAX_EVENTS = 1000 };
 
 static int64_t milliseconds(void)
 {
@@ -70,7 +70,8 @@ void history_raise_term(history *h, int64_t earlier)
 
 int64_t history_launch_id(const history *h)
 {
-    return h->term << LAUNCH_BITS | (h->launch & ((1 << LAUNCH_BITS) - 1));
+    return h->term << SUPERVISION_LAUNCH_BITS |
+           (h->launch & ((1 << SUPERVISION_LAUNCH_BITS) - 1));
 }
 
 void history_add(history *h, bool prints, const char *format, ...)

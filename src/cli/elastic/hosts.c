@@ -162,9 +162,10 @@ tally_status host_connect(host_table *t, host *h)
     compose(&command, t, h);
     TALLY_TRY(child_start_protected(&h->shell, &command, CHILD_DIALOG, SIGHUP));
     channel_open(&h->agent, h->shell.out, h->shell.in);
-    channel_send(&h->agent, "{s:s, s:s, s:s, s:s, s:s?, s:b, s:b, s:f}", "type",
+    channel_send(&h->agent, "{s:s, s:s, s:s, s:s, s:s?, s:s, s:b, s:b, s:f}", "type",
                  "hello", "key", t->key, "token", t->token, "directory", here, "folder",
-                 t->job->folder, "resumes", t->job->resumes, "temporary",
+                 t->job->folder, "checkpoint", t->job->resume.checkpoint, "resumes",
+                 t->job->resumes, "temporary",
                  t->job->plan->request->has_temporary_output, "timeout",
                  t->job->timeout);
     h->state = HOST_CONNECTING;

@@ -10,6 +10,17 @@
 
 typedef enum host_state { HOST_ABSENT, HOST_CONNECTING, HOST_READY } host_state;
 
+/* The order in which hosts get ranks, by what they hold of the checkpoint to resume. */
+typedef enum host_priority {
+    HOST_HAS_TRAINED,
+    HOST_HAS_NEW_PART, /* that no host before it has */
+    HOST_HAS_CHECKPOINT,
+    HOST_HAS_SAVED, /* the last checkpoint that had its copies, or a later one */
+    HOST_HAS_RUN,
+    HOST_IS_MEMBER,
+    HOST_IS_EMPTY
+} host_priority;
+
 typedef struct host {
     listed_host entry;
     host_state state;
@@ -25,11 +36,12 @@ typedef struct host {
 
     uint64_t processes; /* in the current or last launch; 0: it is no member */
     uint64_t planned;   /* for the next one */
-    int64_t some_rank;  /* of the current launch that runs there */
-    bool listed;        /* by the latest list */
-    bool prepared;      /* for the current launch */
-    bool proven;        /* it has trained since it connected */
-    bool is_excluded;   /* until `retry` */
+    host_priority priority;
+    int64_t some_rank; /* of the current launch that runs there */
+    bool listed;       /* by the latest list */
+    bool prepared;     /* for the current launch */
+    bool proven;       /* it has trained since it connected */
+    bool is_excluded;  /* until `retry` */
     bool was_partitioned;
     double speed;                    /* of a core: the highest that it has measured */
     double relative_speed;           /* 1 for the fastest member */
@@ -47,6 +59,7 @@ typedef struct host_table {
     char token[17];   /* which that socket asks for */
     char sockets[48]; /* a private folder for ssh's control sockets; "" without ssh */
     bool has_launched;
+    bool goes_back; /* the first launch continues the checkpoint that the job names */
     host *at;
     size_t count, capacity;
 } host_table;

@@ -2,6 +2,7 @@
 
 #include "base/system/running_clock.h"
 #include "base/text.h"
+#include "cli/elastic/admission.h"
 #include "cli/elastic/policy/placement.h"
 #include "cli/elastic/supervisor.h"
 
@@ -67,9 +68,9 @@ void launch_prepare(supervisor *s)
         h->proven &= h->processes > 0;
         s->launch.outcome.processes += h->processes;
         if (h->processes)
-            channel_send(&h->agent, "{s:s, s:I, s:O, s:O*}", "type", "prepare",
-                         "launch", (json_int_t)history_launch_id(&s->history),
-                         "history", stored, "manifest", s->manifest);
+            channel_send(&h->agent, "{s:s, s:I, s:O, s:b}", "type", "prepare", "launch",
+                         (json_int_t)history_launch_id(&s->history), "history", stored,
+                         "resumes", s->job.resumes);
     }
 }
 
@@ -97,6 +98,8 @@ static void begin_training(supervisor *s, int64_t step)
     if (s->job.trains && (step || s->history.launch > 1))
         snprintf(from, sizeof from, " from step %" PRId64, step);
     s->history.saved = step;
+    s->has_trained = true;
+    s->hosts.goes_back = false;
     history_add(&s->history, !s->job.quiet,
                 "launch %" PRId64 " runs on %" PRIu64 " host%s%s%s, after %.1f s",
                 s->history.launch, hosts, tally_text_plural(hosts), ranks, from,
@@ -131,17 +134,6 @@ static json_int_t group_of(const supervisor *s, const host *member)
     return before;
 }
 
-/* A listed host that is absent when a run resumes may return with private state. */
-static bool awaits_host(const supervisor *s)
-{
-    if (s->has_waited || !s->history.saved) return false;
-    EACH_HOST(h, &s->hosts)
-    {
-        if (h->listed && h->state != HOST_READY) return true;
-    }
-    return false;
-}
-
 static void take_joined(supervisor *s, host *joined, const json_t *message)
 {
     joined->some_rank = message_number(message, "rank");
@@ -161,8 +153,13 @@ static void take_joined(supervisor *s, host *joined, const json_t *message)
     const tally_config *o = s->job.settings.resolved;
     const double stall_timeout = s->job.trains && o->guard ? o->patience : 0;
 
-    if (environment && awaits_host(s))
+    /* Real ranks promise no equal bits, and so do not wait for private files. */
+    s->launch.awaits_host =
+        admission_lacks_host(&s->hosts) && !s->has_waited && !s->job.has_real_ranks;
+    if (environment && s->launch.awaits_host)
         json_object_set_new(environment, TALLY_AWAITS_HOST, json_string("1"));
+    if (environment && s->has_trained)
+        json_object_set_new(environment, TALLY_HAS_TRAINED, json_string("1"));
     EACH_HOST(h, &s->hosts)
     {
         if (!h->processes) continue;

@@ -27,6 +27,7 @@ typedef struct launch {
     supervision_request request;
     double request_time;
     double mpirun_end; /* 0 while it runs */
+    bool awaits_host;  /* its ranks take no checkpoint that lacks private files */
     bool lost_host, progressed;
     outcome outcome;
 } launch;
@@ -44,7 +45,8 @@ typedef struct supervisor {
     bool knows_run;   /* the first hosts have been asked what they hold */
     bool redundant;   /* the members have trained together since the last loss */
     bool incomplete;  /* they lack parts of the checkpoint */
-    bool has_waited;  /* all of --host-wait for the hosts with those parts */
+    bool has_waited;  /* all of --host-wait for those parts, since the last loss */
+    bool has_trained; /* in any launch of this supervisor */
     bool announced;   /* that the job waits */
     uint64_t restarts;
     uint64_t exclusions; /* of hosts, since the last progress */

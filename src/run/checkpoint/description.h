@@ -65,7 +65,7 @@ static inline const char *tally_description_option(const json_t *description,
     return tally_json_text_at(json_object_get(description, "options"), name);
 }
 
-/* An array with the id of the checkpoint that each resume has loaded, or null. */
+/* An array with the checkpoint that each resume has loaded (lineage.h), or null. */
 #define TALLY_RESUMES_KEY "resumes"
 
 #endif

@@ -1,7 +1,8 @@
 /* elastic.h — a rank's part in a run under `tally launch --elastic`.
  *
- *     elastic_restore    tally_run_open    elastic_begin    tally_run_train    elastic_end
+ *     elastic_open    tally_run_open    elastic_begin    tally_run_train    elastic_end
  *
+ * The disks have been reconciled before, as for any resume (run/resume/reconcile.h).
  * Without a supervisor, they do nothing.  All are collective but the last two. */
 
 #ifndef TALLY_RUN_ELASTIC_ELASTIC_H
@@ -17,12 +18,11 @@
 typedef struct elastic_run {
     supervision supervisor;
     disks disks;
-    file_transfer restoration;
+    file_transfer replication;
     copies copies;
     step_hook hook;
     bool in_background;             /* training does not wait for copies */
     double link_seconds, copy_time; /* what a copy takes, and when the last one began */
-    uint64_t restored_step;
     uint64_t last_step; /* of the last checkpoint, or the first of this launch */
     double first_time;
     pacing_history saves; /* with their copies */
@@ -31,10 +31,10 @@ typedef struct elastic_run {
     bool has_final_status;
 } elastic_run;
 
-/* Fetches what this host lacks of the run folder, and sets run->resume if there is a
- * checkpoint.  o: the options that the run will have. */
-tally_status elastic_restore(elastic_run *e, tally_run *run, const tally_config *o,
-                             tally_comm *c);
+/* Finds the job's disks, and sets run->resume if the output folder holds a run.  o: the options that
+ * the run will have. */
+tally_status elastic_open(elastic_run *e, tally_run *run, const tally_config *o,
+                          tally_comm *c);
 
 /* Then turns on --reproducible in a new run, unless `given` has that option, snapshots or real
  * ranks, and tells the supervisor what decides the bits on this host. */

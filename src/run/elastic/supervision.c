@@ -26,8 +26,16 @@ supervision supervision_find(void)
     s.previous.link.alpha = (double)strtoull(text, &text, 10) / femtoseconds;
     s.previous.link.beta = (double)strtoull(text, &text, 10) / femtoseconds;
     s.previous.link.gap = (double)strtoull(text, &text, 10) / femtoseconds;
-    s.host_may_return = s.failures || getenv(TALLY_AWAITS_HOST);
+    s.awaits_host = getenv(TALLY_AWAITS_HOST);
+    s.has_trained = getenv(TALLY_HAS_TRAINED);
     return s;
+}
+
+bool supervision_has_launched(uint64_t job)
+{
+    const uint64_t supervisor = supervision_find().launch >> SUPERVISION_LAUNCH_BITS;
+
+    return supervisor && job >> SUPERVISION_LAUNCH_BITS == supervisor;
 }
 
 /* The byte stays in the socket, for later polls. */

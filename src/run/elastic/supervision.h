@@ -10,8 +10,12 @@
 /* The environment variable with the numeric fields of a supervision, in their order. */
 #define TALLY_SUPERVISION "TALLY_SUPERVISION"
 
-/* The environment variable that is set if a listed host is absent, until --host-wait ends. */
+/* The environment variables that are set if those fields are true. */
 #define TALLY_AWAITS_HOST "TALLY_AWAITS_HOST"
+#define TALLY_HAS_TRAINED "TALLY_HAS_TRAINED"
+
+/* The low bits of a launch's number count the launches, and the others identify its supervisor. */
+enum { SUPERVISION_LAUNCH_BITS = 20 };
 
 /* What a launch has measured.  The supervisor passes it on to the next one, as text. */
 typedef struct launch_estimates {
@@ -28,7 +32,8 @@ typedef struct supervision {
     uint64_t seconds;  /* since the supervisor started */
     uint64_t failures; /* in that time */
     launch_estimates previous;
-    bool host_may_return; /* after a failure, or with TALLY_AWAITS_HOST */
+    bool awaits_host; /* an absent one may return with private files of its ranks */
+    bool has_trained; /* in an earlier launch of this supervisor */
 } supervision;
 
 /* What the supervisor may ask for; each is one byte on the socket. */
@@ -41,6 +46,7 @@ typedef enum supervision_request {
 
 /* All of these are local. */
 supervision supervision_find(void);
+bool supervision_has_launched(uint64_t job); /* of run/checkpoint/lineage.h */
 supervision_request supervision_poll(const supervision *s);
 void supervision_report(const supervision *s, const char *type, uint64_t value);
 void supervision_report_text(const supervision *s, const char *type, const char *text);

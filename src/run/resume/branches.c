@@ -1,7 +1,7 @@
 /* branches.c — keeps the work of a host that has continued a run apart from the others.
  *
- * If a disk has only missed a job, that job has resumed from its newest checkpoint, and the run's
- * description lists it.  Any other disk would lose its own work to the copying and to --keep. */
+ * If a disk has only missed a job, the run descends from its newest checkpoint.  Any other disk would
+ * lose its own work to the copying. */
 
 #include "run/resume/branches.h"
 
@@ -13,57 +13,51 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 
-static bool was_resumed(const json_t *description, uint64_t id)
-{
-    const json_t *resumes = json_object_get(description, TALLY_RESUMES_KEY);
-
-    for (size_t i = 0; i < json_array_size(resumes); i++) {
-        const char *text = json_string_value(json_array_get(resumes, i));
-
-        if (text && strtoull(text, NULL, 16) == id) return true;
-    }
-    return false;
-}
-
-/* Replaces the ids that this disk knows by 0. */
-static tally_status clear_ancestors(const char *folder, const inventory *own,
-                                    uint64_t *ids, int count)
+/* On the source of the manifest: clears the flag of each disk whose newest checkpoint it knows.  What
+ * this elastic job has lost with a host is no branch either. */
+static tally_status clear_known(const resume_choice *c, bool *is_other)
 {
     json_auto_t *description = NULL;
 
-    TALLY_TRY(tally_description_find(&description, folder));
-    for (int i = 0; i < count; i++)
-        if (inventory_find(own, ids[i], false) || was_resumed(description, ids[i]))
-            ids[i] = 0;
+    TALLY_TRY(tally_description_find(&description, c->request->folder));
+    for (int disk = 0; disk < c->search.disks->count; disk++) {
+        const checkpoint_origin newest = c->states[disk].newest;
+
+        if (inventory_find(&c->search.own, newest.id, false) ||
+            lineage_includes(description, newest) ||
+            supervision_has_launched(newest.job))
+            is_other[disk] = false;
+    }
     return TALLY_OK;
 }
 
-tally_status branches_set_aside(tally_comm *keepers, const char *folder,
-                                const inventory *own, int source, uint64_t id,
-                                bool *has_changed)
+static tally_status set_aside(const char *folder, uint64_t step)
 {
-    const held_folder *newest = &own->folders[INVENTORY_BEST + 1];
-    TALLY_SCOPED uint64_t *ids = NULL;
-    uint64_t branch = inventory_find(own, id, false) ? 0 : newest->id;
+    fprintf(stderr,
+            "tally: warning: %s has another branch of the run on this host; it is "
+            "set aside in abandoned-%012" PRIu64 "\n",
+            folder, step);
+    return rewind_abandon_all(folder, step);
+}
 
-    TALLY_TRY(tally_gather_new(keepers, &branch, sizeof branch, &ids));
-    TALLY_TRY(
-        tally_agree(keepers, keepers->rank == source
-                                 ? clear_ancestors(folder, own, ids, keepers->size)
-                                 : TALLY_OK));
-    TALLY_TRY(
-        comm_broadcast(keepers, source, ids, (size_t)keepers->size * sizeof *ids));
-    branch = ids[keepers->rank];
-    if (branch)
-        fprintf(stderr,
-                "tally: warning: %s has another branch of the run on this host; it is "
-                "set aside in abandoned-%012" PRIu64 "\n",
-                folder, newest->step);
-    TALLY_TRY(tally_agree(keepers, branch ? rewind_abandon_all(folder, newest->step)
-                                          : TALLY_OK));
+tally_status branches_set_aside(resume_choice *c, bool *is_other)
+{
+    tally_comm *keepers = c->search.disks->keepers;
+    const checkpoint_origin newest = c->states[keepers->rank].newest;
+    TALLY_SCOPED bool *others = NULL;
+    bool has_changed = false;
+
+    *is_other = newest.id && !inventory_find(&c->search.own, c->checkpoint.id, false);
+    TALLY_TRY(tally_gather_new(keepers, is_other, sizeof *is_other, &others));
+    TALLY_TRY(tally_agree(keepers, keepers->rank == c->source ? clear_known(c, others)
+                                                              : TALLY_OK));
+    TALLY_TRY(comm_broadcast(keepers, c->source, others,
+                             (size_t)keepers->size * sizeof *others));
+    *is_other = others[keepers->rank];
+    TALLY_TRY(tally_agree(
+        keepers, *is_other ? set_aside(c->request->folder, newest.step) : TALLY_OK));
     for (int disk = 0; disk < keepers->size; disk++)
-        *has_changed |= ids[disk] != 0;
-    return TALLY_OK;
+        has_changed |= others[disk];
+    return has_changed ? choice_make(c) : TALLY_OK;
 }

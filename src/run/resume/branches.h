@@ -3,14 +3,10 @@
 #ifndef TALLY_RUN_RESUME_BRANCHES_H
 #define TALLY_RUN_RESUME_BRANCHES_H
 
-#include "tally/comm.h"
+#include "run/resume/choice.h"
 
-#include "run/elastic/inventory.h"
-
-/* Sets aside the checkpoints of each disk whose newest one is not known to precede checkpoint `id` of
- * disk `source`.  *has_changed <- whether any disk has.  Collective over the keepers. */
-tally_status branches_set_aside(tally_comm *keepers, const char *folder,
-                                const inventory *own, int source, uint64_t id,
-                                bool *has_changed);
+/* Sets aside the checkpoints of each disk whose newest one is not known to be on the branch of the chosen
+ * one, and then chooses again.  *is_other <- whether this disk was one.  Collective over the keepers. */
+tally_status branches_set_aside(resume_choice *c, bool *is_other);
 
 #endif

@@ -9,7 +9,7 @@
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/description.h"
 #include "run/checkpoint/rewind/location.h"
-#include "run/elastic/inventory.h"
+#include "run/resume/inventory.h"
 
 #include <xxhash.h>
 
@@ -22,7 +22,8 @@ typedef struct summary {
 
 static const uint64_t value_mask = INT64_MAX;
 
-uint64_t comparison_hash_manifest(const char *folder, uint64_t seed)
+/* 0 if it cannot be read. */
+static uint64_t hash_manifest(const char *folder)
 {
     char path[TALLY_PATH_MOST];
     TALLY_SCOPED char *text = NULL;
@@ -30,8 +31,8 @@ uint64_t comparison_hash_manifest(const char *folder, uint64_t seed)
 
     if (tally_path(path, "%s/manifest.json", folder) ||
         tally_file_read(path, SIZE_MAX / 2, &text, &n))
-        return seed;
-    return XXH3_64bits_withSeed(text, n, seed);
+        return 0;
+    return XXH3_64bits(text, n);
 }
 
 /* Its manifest, and which of the files that all ranks read are there. */
@@ -57,7 +58,7 @@ static summary summarize(const tally_comm *c, const char *folder, uint64_t step)
 
     if (!step && !tally_checkpoint_list(folder, &steps, &count) && count)
         step = steps[0];
-    s.hash = comparison_hash_manifest(folder, 0);
+    s.hash = hash_manifest(folder);
     if (!tally_checkpoint_path(path, folder, step, ""))
         s.hash = hash_checkpoint(path, s.hash);
     if (!tally_path(path, "%s/best", folder)) s.hash = hash_checkpoint(path, s.hash);

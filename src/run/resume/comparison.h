@@ -5,9 +5,6 @@
 
 #include "tally/comm.h"
 
-/* The hash of folder/manifest.json; the seed if that cannot be read.  Local. */
-uint64_t comparison_hash_manifest(const char *folder, uint64_t seed);
-
 /* *differ <- whether the manifests, OUT/best or the checkpoint of that step (0: the newest) do, or
  * rank 0 lacks metrics.  Returns TALLY_FILE if the runs differ, or in a dry run their states.  Writes
  * nothing.  Collective. */

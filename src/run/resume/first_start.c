@@ -83,6 +83,16 @@ tally_status first_start_find_part(const char *folder, bool *found)
     return TALLY_OK;
 }
 
+tally_status first_start_find_any_part(tally_comm *c, const char *folder, bool *found)
+{
+    TALLY_TRY(tally_agree(c, first_start_find_part(folder, found)));
+    uint64_t any = *found;
+
+    TALLY_TRY(tally_merge_max(c, &any));
+    *found = any;
+    return TALLY_OK;
+}
+
 const char *first_start_output(settings *s)
 {
     const setting *given = tally_settings_winner(s, "out");

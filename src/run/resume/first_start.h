@@ -23,6 +23,9 @@ bool first_start_is_allowed(settings *request, const char *resume);
 /* *found <- whether the folder has any part of a run.  Fails if it cannot tell.  Local. */
 tally_status first_start_find_part(const char *folder, bool *found);
 
+/* The same for the disks of all ranks.  Collective. */
+tally_status first_start_find_any_part(tally_comm *c, const char *folder, bool *found);
+
 /* *resume <- NULL if a start is allowed, and this disk has no part of a run there.  Fails if it
  * cannot tell.  Local. */
 tally_status first_start_decide(settings *request, const char **resume);

@@ -182,7 +182,7 @@ def stored(folder):
     manifest = json.loads(Path(folder, "manifest.json").read_text())
     options = {name: value for name, value in manifest.pop("options").items() if name != "out"}
     return {**options, **{f"manifest's {key}": value for key, value in manifest.items()
-                          if key not in ("run", "manifest", "commands", "resumes")}}
+                          if key not in ("run", "manifest", "commands", "job", "resumes")}}
 
 
 def validation_loss(folder, whole, size):

@@ -51,7 +51,7 @@ static tally_status save_and_prune(tally_comm *c, void *out)
     for (uint64_t step = 3; step <= 8; step++)
         tally_folder_remove(folder, step);
     expect_steps(out, 6, (uint64_t[]){10, 9, 6, 4, 3, 1});
-    tally_folder_prune(folder, 10, 0);
+    tally_folder_prune(folder, 0);
     expect_steps(out, 5, (uint64_t[]){10, 6, 4, 3, 1});
     tally_folder_close(folder);
     example_close(&e);

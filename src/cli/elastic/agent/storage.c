@@ -5,9 +5,12 @@
 #include "cli/elastic/agent/storage.h"
 
 #include "base/allocation.h"
+#include "base/mirror.h"
+#include "base/system/directory.h"
 #include "cli/elastic/channel.h"
 #include "cli/elastic/history.h"
 #include "run/checkpoint/checkpoint.h"
+#include "run/checkpoint/rewind/rewind.h"
 #include "run/resume/first_start.h"
 
 #include <errno.h>
@@ -74,22 +77,53 @@ tally_status storage_make_private(const agent_storage *s)
                       s->folder);
 }
 
-tally_status storage_describe(const agent_storage *s, bool resumes, json_t *hello)
+/* The names of the files there that only some ranks read; NULL if there is no such checkpoint. */
+static json_t *list_parts(const char *checkpoint)
 {
+    TALLY_SCOPED_MANIFEST m = {0};
+
+    if (!*checkpoint || tally_manifest_read(&m, checkpoint)) return NULL;
+    json_t *names = json_array();
+
+    for (const tally_listed *file = m.files; file < m.files + m.count; file++)
+        if (file->readers && tally_exists_in(checkpoint, file->name))
+            json_array_append_new(names, json_string(file->name));
+    return names;
+}
+
+static json_int_t count_rewinds(const json_t *manifest)
+{
+    json_auto_t *description =
+        manifest ? json_loads(json_string_value(manifest), 0, NULL) : NULL;
+
+    return (json_int_t)rewind_count(json_object_get(description, REWIND_KEY));
+}
+
+tally_status storage_describe(const agent_storage *s, const json_t *request,
+                              json_t *hello)
+{
+    char newest[TALLY_PATH_MOST] = "", named[TALLY_PATH_MOST];
     tally_status status = TALLY_OK;
     json_auto_t *manifest = read_text(s->folder, "manifest.json", &status);
+    json_t *resumed =
+        json_is_true(json_object_get(request, "resumes")) ? manifest : NULL;
     TALLY_SCOPED uint64_t *steps = NULL;
     size_t count = 0;
     bool is_damaged = false;
 
     if (*s->folder && !status)
         status = tally_checkpoint_list(s->folder, &steps, &count);
+    if (count && !status)
+        status = tally_checkpoint_path(newest, s->folder, steps[0], "");
     if (*s->folder && !status && !manifest)
         status = first_start_find_part(s->folder, &is_damaged);
+    const char *checkpoint = tally_json_text_at(request, "checkpoint");
     json_auto_t *fields = json_pack(
-        "{s:b, s:b, s:I, s:o*, s:O*}", "holds", manifest || count, "damaged",
-        is_damaged, "step", (json_int_t)(count ? steps[0] : 0), "history",
-        read_history(s->folder, &status), "manifest", resumes ? manifest : NULL);
+        "{s:b, s:b, s:I, s:I, s:o*, s:o*, s:o*, s:O*}", "holds", manifest || count,
+        "damaged", is_damaged, "step", (json_int_t)(count ? steps[0] : 0), "rewinds",
+        count_rewinds(resumed), "parts", list_parts(newest), "named_parts",
+        list_parts(tally_mirror_path(checkpoint, named)), "history",
+        read_history(s->folder, &status), "manifest", resumed);
 
     json_object_update(hello, fields);
     return status;
@@ -121,12 +155,10 @@ static tally_status supersede(const char *folder, int64_t term)
 
 static tally_status store(const char *folder, const json_t *message)
 {
-    const json_t *given = json_object_get(message, "history"),
-                 *manifest = json_object_get(message, "manifest");
+    const json_t *given = json_object_get(message, "history");
+    const bool resumes = json_is_true(json_object_get(message, "resumes"));
     tally_status status = TALLY_OK;
     json_auto_t *stored = read_history(folder, &status);
-    json_auto_t *present =
-        manifest ? read_text(folder, "manifest.json", &status) : NULL;
     TALLY_SCOPED char *text =
         json_dumps(given, JSON_INDENT(1) | JSON_REAL_PRECISION(14));
 
@@ -135,12 +167,10 @@ static tally_status store(const char *folder, const json_t *message)
         return TALLY_FAIL(BUSY, "a later tally launch --elastic has taken over %s",
                           folder);
     if (!text) return TALLY_FAIL(MEMORY, "no memory for the history of %s", folder);
-    if (stored && !manifest &&
+    if (stored && !resumes &&
         strcmp(tally_json_text_at(stored, "id"), tally_json_text_at(given, "id")) != 0)
         TALLY_TRY(supersede(folder, message_number(stored, "term")));
-    TALLY_TRY(write_text(folder, "elastic.json", text));
-    if (!manifest || json_equal(manifest, present)) return TALLY_OK;
-    return write_text(folder, "manifest.json", json_string_value(manifest));
+    return write_text(folder, "elastic.json", text);
 }
 
 /* ---- the thread ---- */

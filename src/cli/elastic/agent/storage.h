@@ -23,10 +23,11 @@ typedef struct agent_storage {
 /* Creates the folder, which only this user may enter. */
 tally_status storage_make_private(const agent_storage *s);
 
-/* Adds what the folder holds to the agent's first message.  Blocks. */
-tally_status storage_describe(const agent_storage *s, bool resumes, json_t *hello);
+/* Adds what the folder holds to the agent's first message.  request: that of the supervisor.  Blocks. */
+tally_status storage_describe(const agent_storage *s, const json_t *request,
+                              json_t *hello);
 
-/* Queues the history and the manifest of a message; they replace those that still wait. */
+/* Queues the history of a message; it replaces one that still waits. */
 void storage_queue(agent_storage *s, const json_t *message);
 
 /* Starts the next write, and returns the failure of the previous one.  Does not block. */

@@ -219,7 +219,7 @@ static void confirm(tally_run *run)
 
     *healthy_step_of(run) = o->unjudged_step;
     if (run->folder->saved == o->unjudged_step)
-        tally_folder_prune(run->folder, run->step, run->options->keep);
+        tally_folder_prune(run->folder, run->options->keep);
     o->unjudged_step = 0;
 }
 

@@ -15,7 +15,6 @@
 #include "run/checkpoint/description.h"
 #include "run/checkpoint/rewind/location.h"
 #include "run/checkpoint/rewind/rewind.h"
-#include "run/elastic/supervision.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -141,12 +140,12 @@ static bool is_synced(const char *command)
     return value && strcmp(value, command) == 0;
 }
 
-/* --elastic and --sync go back before they start tally train, which may get other arguments. */
+/* --sync goes back before it starts tally train, which may get other arguments. */
 bool resume_point_is_pending(const resume_point *p, const json_t *current)
 {
     const json_t *record = json_object_get(current, REWIND_KEY);
 
-    if (record && (supervision_find().launch || is_synced("train"))) return false;
+    if (record && is_synced("train")) return false;
     return p->command && !rewind_is_repeated(record, p->command, p->changes_folder);
 }
 

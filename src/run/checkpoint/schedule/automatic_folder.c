@@ -5,6 +5,7 @@
 
 #include "run/checkpoint/schedule/automatic_folder.h"
 
+#include "base/system/directory.h"
 #include "base/text.h"
 #include "comm/comm.h"
 #include "data/messages/advice.h"
@@ -80,6 +81,19 @@ static tally_status open_in(tally_run *run, int place)
     return status;
 }
 
+/* Makes what was saved for OUT/best a partial checkpoint again, which the folder does not keep. */
+static tally_status withdraw(const tally_folder *f, uint64_t step)
+{
+    char path[TALLY_PATH_MOST], partial[TALLY_PATH_MOST];
+
+    if (!tally_folder_is_keeper(f)) return TALLY_OK;
+    TALLY_TRY(tally_checkpoint_path(path, f->path, step, ""));
+    TALLY_TRY(tally_checkpoint_path(partial, f->path, step, ".partial"));
+    TALLY_TRY(tally_rename(path, partial));
+    tally_folder_remove_partial(f);
+    return TALLY_OK;
+}
+
 /* Early stopping may end with a model from before the folder.  Only its weights are left, so it goes to
  * OUT/best, and is no checkpoint to resume. */
 static tally_status save_chosen(tally_run *run)
@@ -100,8 +114,7 @@ static tally_status save_chosen(tally_run *run)
     run->folder->best = (tally_validated){run->best_step, run->best_loss};
     run->folder->pinned[TALLY_PINNED_BEST] = run->best_step;
     TALLY_TRY(tally_best_publish(run));
-    tally_folder_remove(run->folder, run->best_step);
-    return TALLY_OK;
+    return tally_agree(run->crew, withdraw(run->folder, run->best_step));
 }
 
 tally_status automatic_folder_open(tally_run *run)

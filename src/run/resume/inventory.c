@@ -1,8 +1,10 @@
 /* inventory.c — what each disk holds of a run. */
 
-#include "run/elastic/inventory.h"
+#include "run/resume/inventory.h"
 
 #include "base/allocation.h"
+#include "run/checkpoint/lineage.h"
+#include "run/checkpoint/rewind/location.h"
 #include "run/checkpoint/split/files.h"
 
 #include <errno.h>
@@ -25,6 +27,7 @@ static bool list_folder(held_folder *to, const char *path, bool verifies)
 
     if (status || m.count > INVENTORY_MAX_FILES) return has_error;
     to->id = m.xxh3;
+    to->job = lineage_origin(&m).job;
     to->step = m.step;
     to->files = m.count;
     for (size_t i = 0; i < m.count; i++) {
@@ -70,15 +73,20 @@ tally_status inventory_take(inventory *v, const char *out, uint64_t max_step)
 {
     char path[TALLY_PATH_MOST];
     TALLY_SCOPED uint64_t *steps = NULL;
+    tally_status status = TALLY_OK;
     size_t count;
 
     memset(v, 0, sizeof *v);
-    TALLY_TRY(inventory_metrics_step(out, &v->metrics_step));
+    v->max_step = max_step;
+    v->has_foreign_best = location_has_foreign_best(out, &status);
+    v->has_foreign_model = location_has_foreign_model(out, &status);
+    TALLY_TRY(status);
     TALLY_TRY(tally_path(path, "%s/best", out));
-    v->has_unreadable_best = list_folder(&v->folders[INVENTORY_BEST], path, true);
+    list_folder(&v->folders[INVENTORY_BEST], path, true);
     TALLY_TRY(tally_checkpoint_list(out, &steps, &count));
     for (size_t i = 0, listed = 0; i < count; i++) {
         if (steps[i] > max_step) continue;
+        if (!listed) v->newest_step = steps[i];
         if (++listed == INVENTORY_FOLDERS) {
             v->unlisted_step = steps[i];
             break;
@@ -111,19 +119,21 @@ int inventory_holder(const inventory *all, int disks, uint64_t id, bool best,
     for (int k = 0; k < disks; k++) {
         const int disk = (first + k) % disks;
 
-        if (inventory_has(inventory_find(&all[disk], id, best), i)) return disk;
+        if (!all[disk].is_stale &&
+            inventory_has(inventory_find(&all[disk], id, best), i))
+            return disk;
     }
     return -1;
 }
 
-static bool is_complete(const inventory *all, int disks, const held_folder *folder,
-                        bool best, bool may_lack)
+uint64_t inventory_find_missing(const inventory *all, int disks,
+                                const held_folder *folder, bool best, bool may_lack)
 {
     for (uint64_t i = 0; i < folder->files; i++)
         if (!(may_lack && folder->of_rank[i / 8] >> i % 8 & 1) &&
             inventory_holder(all, disks, folder->id, best, i, 0) < 0)
-            return false;
-    return true;
+            return i;
+    return folder->files;
 }
 
 const held_folder *inventory_choose(const inventory *all, int disks, bool best,
@@ -139,7 +149,8 @@ const held_folder *inventory_choose(const inventory *all, int disks, bool best,
                 folder->step <= max_step && (!chosen || folder->step > chosen->step) &&
                 inventory_holder(all, disks, folder->id, best, INVENTORY_MANIFEST, 0) ==
                     disk &&
-                is_complete(all, disks, folder, best, may_lack))
+                inventory_find_missing(all, disks, folder, best, may_lack) ==
+                    folder->files)
                 chosen = folder;
         }
     return chosen;

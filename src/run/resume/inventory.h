@@ -1,8 +1,8 @@
 /* inventory.h — what each disk holds of a run, and the newest checkpoint that they hold
  * completely between them.  Everything here is local. */
 
-#ifndef TALLY_RUN_ELASTIC_INVENTORY_H
-#define TALLY_RUN_ELASTIC_INVENTORY_H
+#ifndef TALLY_RUN_RESUME_INVENTORY_H
+#define TALLY_RUN_RESUME_INVENTORY_H
 
 #include "tally/status.h"
 
@@ -16,18 +16,20 @@ enum { INVENTORY_MANIFEST = INVENTORY_MAX_FILES };
 
 typedef struct held_folder {
     uint64_t id; /* the checksum of its manifest; 0: there is no such folder */
-    uint64_t step, files;
+    uint64_t job, step, files;
     uint8_t intact[INVENTORY_MAX_FILES / 8]; /* a bit for each file of the manifest */
     /* A bit for each file that is one rank's private file. */
     uint8_t of_rank[INVENTORY_MAX_FILES / 8];
 } held_folder;
 
 typedef struct inventory {
-    uint64_t metrics_step;  /* of the last line of the metrics */
+    uint64_t max_step;      /* later checkpoints are left out */
+    uint64_t newest_step;   /* also of a checkpoint without a manifest; 0: none */
     uint64_t unlisted_step; /* of the newest checkpoint that did not fit; 0: none */
-    /* The newest checkpoint, and OUT/best, of which a file has given an I/O error. */
-    uint64_t unreadable_step;
-    bool has_unreadable_best;
+    uint64_t
+        unreadable_step; /* of the newest one of which a file has given an I/O error */
+    bool has_foreign_best, has_foreign_model; /* see rewind/location.h */
+    bool is_stale; /* the disk's files do not count; the caller sets it */
     held_folder folders[INVENTORY_FOLDERS];
 } inventory;
 
@@ -47,6 +49,11 @@ bool inventory_has(const held_folder *folder, uint64_t i);
  * disk `first`, and wraps around. */
 int inventory_holder(const inventory *all, int disks, uint64_t id, bool best,
                      uint64_t i, int first);
+
+/* The first file of the checkpoint or OUT/best that no disk has; folder->files if there is none.  With
+ * may_lack, the ranks' private files are passed over. */
+uint64_t inventory_find_missing(const inventory *all, int disks,
+                                const held_folder *folder, bool best, bool may_lack);
 
 /* The newest checkpoint or OUT/best up to max_step of which each file is on some disk;
  * NULL if there is none.  With may_lack, the ranks' private files need not be. */
