@@ -12,7 +12,7 @@
 #define TALLY_SYNC_ROOT "TALLY_SYNC_ROOT"
 
 /* Set for every rank of such a job, also on the launching host, which has no ROOT: "train" if the
- * launcher's command is tally train, else "program". */
+ * launcher's command is tally train, else "other". */
 #define TALLY_SYNC_RANK "TALLY_SYNC_RANK"
 
 /* The path on this host, in the buffer.  Returns text itself unless it is an absolute path whose

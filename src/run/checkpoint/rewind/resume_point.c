@@ -133,11 +133,11 @@ tally_status resume_point_mark(const resume_point *p, settings *request)
     return tally_settings_set(request, "out", tally_mirror_original(p->folder));
 }
 
-static bool is_synced(const char *command)
+static bool is_synced_train(void)
 {
     const char *value = getenv(TALLY_SYNC_RANK);
 
-    return value && strcmp(value, command) == 0;
+    return value && strcmp(value, "train") == 0;
 }
 
 /* --sync goes back before it starts tally train, which may get other arguments. */
@@ -145,7 +145,7 @@ bool resume_point_is_pending(const resume_point *p, const json_t *current)
 {
     const json_t *record = json_object_get(current, REWIND_KEY);
 
-    if (record && is_synced("train")) return false;
+    if (record && is_synced_train()) return false;
     return p->command && !rewind_is_repeated(record, p->command, p->changes_folder);
 }
 
@@ -180,14 +180,6 @@ tally_status resume_point_describe(const resume_point *p, const json_t *current,
         *keep = json_object_get(json_object_get(current, "options"), "keep");
 
     if (p->changes_folder && current) return fail_occupied(p);
-    /* --sync merges a program's results file by file, so it cannot follow checkpoints that each host moves
-     * aside.  A host may also lack the later ones, and cannot tell that this one is the newest. */
-    if (!p->changes_folder && is_synced("program"))
-        return TALLY_FAIL(
-            OPTION,
-            "under --sync, a program cannot continue a named checkpoint in its own run folder: "
-            "give it a new output folder, or resume %s for the newest checkpoint",
-            tally_mirror_original(p->folder));
     TALLY_TRY(check_checkpoint(p));
     TALLY_TRY(tally_description_read(&found, p->checkpoint));
     TALLY_TRY(rewind_record(&record, json_object_get(current, REWIND_KEY),
@@ -234,5 +226,5 @@ tally_status resume_point_apply(const resume_point *p)
     TALLY_TRY(tally_directory_make(p->folder));
     TALLY_TRY(tally_lock_take(&lock, p->folder, TALLY_LOCK_TIMEOUT));
     if (is_pending) TALLY_TRY(tally_checked_json_write(description, p->folder));
-    return rewind_apply(p->folder, record, is_pending, true);
+    return rewind_apply(p->folder, record, is_pending);
 }

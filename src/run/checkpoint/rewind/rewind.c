@@ -108,7 +108,7 @@ typedef struct rewinding {
     const char *out;
     const json_t *record;
     uint64_t step;
-    bool is_new, keeps_metrics;
+    bool is_new;
     char aside[TALLY_PATH_MOST];
 } rewinding;
 
@@ -264,10 +264,8 @@ static tally_status adopt_best(const rewinding *r, const char *run)
 
 static tally_status adopt_records(const rewinding *r, const char *run)
 {
-    if (r->keeps_metrics) {
-        TALLY_TRY(copy_once(run, r->out, "metrics.jsonl"));
-        TALLY_TRY(tally_metrics_truncate(r->out, r->step));
-    }
+    TALLY_TRY(copy_once(run, r->out, "metrics.jsonl"));
+    TALLY_TRY(tally_metrics_truncate(r->out, r->step));
     TALLY_TRY(copy_run_files(run, r->out));
     return adopt_best(r, run);
 }
@@ -301,10 +299,9 @@ static tally_status adopt(const rewinding *r)
     return tally_directory_sync(path);
 }
 
-tally_status rewind_apply(const char *out, const json_t *record, bool is_new,
-                          bool keeps_metrics)
+tally_status rewind_apply(const char *out, const json_t *record, bool is_new)
 {
-    rewinding r = {out, record, rewind_step(record), is_new, keeps_metrics};
+    rewinding r = {out, record, rewind_step(record), is_new};
     bool has_step;
 
     if (!rewind_count(record)) return TALLY_OK;

@@ -37,10 +37,8 @@ tally_status rewind_abandoned_path(char path[TALLY_PATH_MOST], const char *out,
                                    const json_t *record);
 
 /* Sets aside what the run has abandoned, and links the checkpoint into OUT/checkpoints.  The caller
- * holds the lock.  is_new: the record has just been written.  keeps_metrics: a new OUT gets the
- * earlier metrics. */
-tally_status rewind_apply(const char *out, const json_t *record, bool is_new,
-                          bool keeps_metrics);
+ * holds the lock.  is_new: the record has just been written. */
+tally_status rewind_apply(const char *out, const json_t *record, bool is_new);
 
 /* Makes OUT/abandoned-STEP, with STEP as in a checkpoint's name, a run folder with all checkpoints of
  * OUT, of which that is the newest.  The caller holds the lock. */
