@@ -115,7 +115,8 @@ TALLY_API tally_status tally_inference_read_row(tally_inference *model,
 TALLY_API bool tally_inference_takes_numbers(tally_inference *model);
 
 /* The schema of the training data as JSON, as in the run's manifest.  Valid until the model is
- * closed; NULL if it has none, or memory is short. */
+ * closed; NULL if it has none, or memory is short.  It also has "onnx_input": "float64" if the
+ * model's ONNX file takes that type. */
 TALLY_API const char *tally_inference_schema(tally_inference *model);
 
 /* ---- prediction ---- */

@@ -273,6 +273,8 @@ def check_unix_times(rng):
     found = subprocess.check_output([sys.executable, example, "model.onnx", "test.csv"]).split()
     assert expected.std() > 20
     np.testing.assert_allclose(np.float64(found), expected, rtol=0, atol=1e-2)
+    found = onnxruntime.InferenceSession("model.onnx").run(None, {"columns": tally.load("times").encode(table[:300])})[0]
+    np.testing.assert_allclose(found[:, 0], expected, rtol=0, atol=1e-2)
 
     train(table.assign(time=2024 + seconds // 150, y=seconds / 7), "--steps 1 --data.numbers time --output years")
     run("export years -o model.onnx")
