@@ -46,7 +46,7 @@ typedef enum supervision_request {
 
 /* All of these are local. */
 supervision supervision_find(void);
-bool supervision_has_launched(uint64_t job); /* of run/checkpoint/lineage.h */
+bool supervision_has_launched(uint64_t job); /* of run/checkpoint/retention/lineage.h */
 supervision_request supervision_poll(const supervision *s);
 void supervision_report(const supervision *s, const char *type, uint64_t value);
 void supervision_report_text(const supervision *s, const char *type, const char *text);

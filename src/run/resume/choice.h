@@ -3,7 +3,7 @@
 #ifndef TALLY_RUN_RESUME_CHOICE_H
 #define TALLY_RUN_RESUME_CHOICE_H
 
-#include "run/checkpoint/lineage.h"
+#include "run/checkpoint/retention/lineage.h"
 #include "run/elastic/supervision.h"
 #include "run/resume/search.h"
 

@@ -13,6 +13,7 @@
 #include "comm/collective/blocking.h"
 #include "comm/comm.h"
 #include "comm/tags.h"
+#include "run/checkpoint/retention/retention.h"
 
 #include <string.h>
 

@@ -3,7 +3,7 @@
 #include "run/resume/inventory.h"
 
 #include "base/allocation.h"
-#include "run/checkpoint/lineage.h"
+#include "run/checkpoint/retention/lineage.h"
 #include "run/checkpoint/rewind/location.h"
 #include "run/checkpoint/split/files.h"
 

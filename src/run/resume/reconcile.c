@@ -22,6 +22,7 @@
 #include "comm/collective/reduce.h"
 #include "comm/comm.h"
 #include "comm/monitor/watch.h"
+#include "run/checkpoint/retention/retention.h"
 #include "run/checkpoint/rewind/location.h"
 #include "run/metrics/metrics.h"
 #include "run/resume/branches.h"

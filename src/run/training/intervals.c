@@ -22,6 +22,7 @@
 #include "run/balance/balance.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/policy.h"
+#include "run/checkpoint/retention/retention.h"
 #include "run/checkpoint/schedule/automatic_folder.h"
 #include "run/internals.h"
 #include "run/metrics/quantization.h"

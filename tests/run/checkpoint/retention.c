@@ -1,7 +1,9 @@
 /* A checkpoint is removed only for a later complete one of its branch. */
 
+#include "run/checkpoint/retention/retention.h"
+
 #include "run/checkpoint/checkpoint.h"
-#include "run/checkpoint/lineage.h"
+#include "run/checkpoint/retention/lineage.h"
 #include "run/example.h"
 #include "support/expect.h"
 

@@ -1,5 +1,6 @@
 #include "base/file.h"
 #include "run/checkpoint/checkpoint.h"
+#include "run/checkpoint/retention/retention.h"
 #include "run/example.h"
 #include "support/expect.h"
 

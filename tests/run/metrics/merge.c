@@ -24,13 +24,14 @@ static bool gives(const char *base, const char *other, uint64_t last,
 
 Test(metrics_merge, any_two_sets_of_jobs_give_their_union_in_order)
 {
-    static const char *const sets[] = {"",    FIRST,       SECOND,       FIRST SECOND,
-                                       THIRD, FIRST THIRD, SECOND THIRD, FIRST SECOND THIRD};
+    static const char *const sets[] = {
+        "",    FIRST,       SECOND,       FIRST SECOND,
+        THIRD, FIRST THIRD, SECOND THIRD, FIRST SECOND THIRD};
 
     for (unsigned base = 0; base < 8; base++)
         for (unsigned other = 0; other < 8; other++)
-            cr_assert(gives(sets[base], sets[other], 6, sets[base | other]), "%u and %u",
-                      base, other);
+            cr_assert(gives(sets[base], sets[other], 6, sets[base | other]),
+                      "%u and %u", base, other);
 }
 
 Test(metrics_merge, later_torn_and_foreign_lines_come_only_from_the_base)

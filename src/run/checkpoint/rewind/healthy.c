@@ -18,6 +18,7 @@
 #include "plan/resume/changes.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/description.h"
+#include "run/checkpoint/retention/retention.h"
 #include "run/checkpoint/rewind/rewind.h"
 #include "run/internals.h"
 #include "run/metrics/metrics.h"

@@ -6,8 +6,8 @@
  *
  * A checkpoint that names no job is listed by its own id.  All functions are local. */
 
-#ifndef TALLY_RUN_CHECKPOINT_LINEAGE_H
-#define TALLY_RUN_CHECKPOINT_LINEAGE_H
+#ifndef TALLY_RUN_CHECKPOINT_RETENTION_LINEAGE_H
+#define TALLY_RUN_CHECKPOINT_RETENTION_LINEAGE_H
 
 #include "run/checkpoint/checkpoint.h"
 

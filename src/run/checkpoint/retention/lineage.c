@@ -1,6 +1,6 @@
 /* lineage.c — whether a checkpoint belongs to the branch of a run that a job continues. */
 
-#include "run/checkpoint/lineage.h"
+#include "run/checkpoint/retention/lineage.h"
 
 #include "run/checkpoint/description.h"
 

@@ -4,11 +4,12 @@
  * have agreed on its save, or a resume has found all its files.  Anything that this one does not
  * supersede keeps its files, under a name that no run looks for. */
 
+#include "run/checkpoint/retention/retention.h"
+
 #include "base/allocation.h"
 #include "base/status.h"
 #include "base/system/directory.h"
-#include "run/checkpoint/checkpoint.h"
-#include "run/checkpoint/lineage.h"
+#include "run/checkpoint/retention/lineage.h"
 #include "run/elastic/supervision.h"
 
 #include <errno.h>
