@@ -49,6 +49,11 @@ for kind in "${kinds[@]}"; do
     for host in 1 2; do on $host "mv run $kind"; done
 done
 
+# A host that cannot name its run is present all the same.
+writer=ordinary kind=elastic
+try 2 manifest.json remove
+try 2 manifest.json truncate
+
 for writer in "${kinds[@]}"; do
     for host in 1 2; do
         for file in $(on $host "cd $writer && find * -type f | sort"); do

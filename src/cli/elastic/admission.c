@@ -189,14 +189,15 @@ tally_status admission_find_run(host_table *t, elastic_job *job, json_t **manife
     return TALLY_OK;
 }
 
-static bool describe_same_run(const json_t *a, const json_t *b)
+/* What is too damaged to name its run is left to the ranks, which set it aside or refuse it. */
+static bool may_hold_resumed(const host *h, const json_t *manifest)
 {
-    if (!json_is_string(a) || !json_is_string(b)) return false;
-    json_auto_t *x = json_loads(json_string_value(a), 0, NULL);
-    json_auto_t *y = json_loads(json_string_value(b), 0, NULL);
+    const char *held = json_string_value(json_object_get(h->hello, "run"));
 
-    return x && y &&
-           strcmp(tally_json_text_at(x, "run"), tally_json_text_at(y, "run")) == 0;
+    if (!manifest) return false;
+    json_auto_t *description = json_loads(json_string_value(manifest), 0, NULL);
+
+    return !held || strcmp(held, tally_json_text_at(description, "run")) == 0;
 }
 
 held_run admission_compare(const host_table *t, const host *h, const json_t *manifest)
@@ -204,7 +205,7 @@ held_run admission_compare(const host_table *t, const host *h, const json_t *man
     char difference[MAX_DIFFERENCE_BYTES];
 
     if (!holds_run(h) || strcmp(id_on(h), t->history->id) == 0 ||
-        describe_same_run(manifest, json_object_get(h->hello, "manifest")))
+        may_hold_resumed(h, manifest))
         return HELD_THIS_RUN;
     if (t->job->resumes || !identity_matches(t->history, stored_on(h), difference))
         return HELD_OTHER_OPTIONS;
@@ -225,7 +226,10 @@ bool admission_lacks_host(const host_table *t)
 {
     EACH_HOST(h, t)
     {
-        if (h->state != HOST_READY) return true;
+        const bool keeps_failing =
+            h->is_excluded && !h->was_partitioned && h->exclusions > MAX_EARLY_RETRIES;
+
+        if (h->state != HOST_READY && !keeps_failing) return true;
     }
     return false;
 }

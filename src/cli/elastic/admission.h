@@ -23,7 +23,9 @@ held_run admission_compare(const host_table *t, const host *h, const json_t *man
 /* Ready hosts of the latest list. */
 uint64_t admission_available(const host_table *t);
 
-/* Whether a host that the job has known is not ready, and so may return. */
+enum { MAX_EARLY_RETRIES = 2 }; /* of an excluded host that the job needs */
+
+/* Whether a host that the job has known is not ready, and may return. */
 bool admission_lacks_host(const host_table *t);
 
 /* Sets `planned` of each host, and returns whether that differs from `processes`.  A member

@@ -91,12 +91,22 @@ static json_t *list_parts(const char *checkpoint)
     return names;
 }
 
-static json_int_t count_rewinds(const json_t *manifest)
+/* Adds which run it is, and how often that has gone back.  Without an intact manifest, the newest
+ * checkpoint tells. */
+static void identify_run(const json_t *manifest, const char *newest, json_t *hello)
 {
+    TALLY_SCOPED_MANIFEST m = {0};
     json_auto_t *description =
         manifest ? json_loads(json_string_value(manifest), 0, NULL) : NULL;
 
-    return (json_int_t)rewind_count(json_object_get(description, REWIND_KEY));
+    if (!description && *newest && !tally_manifest_read(&m, newest))
+        description = json_incref(m.run);
+    if (!description) return;
+    const size_t rewinds = rewind_count(json_object_get(description, REWIND_KEY));
+
+    json_object_set_new(hello, "run",
+                        json_string(tally_json_text_at(description, "run")));
+    json_object_set_new(hello, "rewinds", json_integer((json_int_t)rewinds));
 }
 
 tally_status storage_describe(const agent_storage *s, const json_t *request,
@@ -105,8 +115,7 @@ tally_status storage_describe(const agent_storage *s, const json_t *request,
     char newest[TALLY_PATH_MOST] = "", named[TALLY_PATH_MOST];
     tally_status status = TALLY_OK;
     json_auto_t *manifest = read_text(s->folder, "manifest.json", &status);
-    json_t *resumed =
-        json_is_true(json_object_get(request, "resumes")) ? manifest : NULL;
+    const bool resumes = json_is_true(json_object_get(request, "resumes"));
     TALLY_SCOPED uint64_t *steps = NULL;
     size_t count = 0;
     bool is_damaged = false;
@@ -119,12 +128,13 @@ tally_status storage_describe(const agent_storage *s, const json_t *request,
         status = first_start_find_part(s->folder, &is_damaged);
     const char *checkpoint = tally_json_text_at(request, "checkpoint");
     json_auto_t *fields = json_pack(
-        "{s:b, s:b, s:I, s:I, s:o*, s:o*, s:o*, s:O*}", "holds", manifest || count,
-        "damaged", is_damaged, "step", (json_int_t)(count ? steps[0] : 0), "rewinds",
-        count_rewinds(resumed), "parts", list_parts(newest), "named_parts",
+        "{s:b, s:b, s:I, s:o*, s:o*, s:o*, s:O*}", "holds", manifest || count,
+        "damaged", is_damaged, "step", (json_int_t)(count ? steps[0] : 0), "parts",
+        list_parts(newest), "named_parts",
         list_parts(tally_mirror_path(checkpoint, named)), "history",
-        read_history(s->folder, &status), "manifest", resumed);
+        read_history(s->folder, &status), "manifest", resumes ? manifest : NULL);
 
+    if (resumes) identify_run(manifest, newest, hello);
     json_object_update(hello, fields);
     return status;
 }
