@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# The runner's --strategy on several hosts: groups that span hosts, and a host that is replaced under --elastic.
+# The runner's --strategy on several hosts: groups that span hosts, a host that is replaced under --elastic, and hosts
+# with unequal numbers of ranks.
 . "$(dirname "$0")/../program/lib.sh"
 . "$(dirname "$0")/../interop/python-lib.sh"
 . "$(dirname "$0")/elastic-lib.sh"
@@ -51,5 +52,15 @@ wait "$job" || fail "the job has failed: $(tail -n 8 "$work/err")"
 said "start a new round from its weights" || fail "no message about the checkpoint: $(tail -n 8 "$work/err")"
 for rank in 0 1 2 3; do
     [ "$(<"result.$rank")" = "from step 12, groups [0, 0, 2, 2], learned True" ] || fail "rank $rank: $(<"result.$rank")"
+done
+
+rm result.*
+awk 'NR <= 2 { print $1, "slots=" 6 - 2 * NR }' "$hosts" >unequal
+captured "$TALLY" cluster exec 1 "$TALLY" launch --hostfile unequal --remote-shell "$remote_shell" --interface eth0 \
+    -x PYTHONPATH -x TALLY_LIBRARY -x OMP_NUM_THREADS -x TALLY_TEST_QUICK_PYTHON \
+    "$python" -m tally.torch --strategy sparseloco train.py </dev/null || fail "unequal hosts: $(tail -n 8 "$work/out")"
+grep -q "have 4, 2 ranks, so they are divided into 3 groups of 2" "$work/out" || fail "no message: $(tail -n 8 "$work/out")"
+for rank in {0..5}; do
+    [ "$(<"result.$rank")" = "from step 12, groups [0, 0, 2, 2, 4, 4], learned True" ] || fail "rank $rank: $(<"result.$rank")"
 done
 finish

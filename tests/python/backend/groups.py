@@ -27,6 +27,7 @@ from torch.nn.parallel import DistributedDataParallel as DDP
 
 from tally import TallyError
 from tally.torch._runner import _two_levels
+from tally.torch._runner._groups import Groups, equal_groups
 from tally.torch._runner._strategy import Strategy
 from tally.torch._runner._two_levels import TwoLevels
 from tally.torch._segment import Segment
@@ -171,6 +172,19 @@ def test_groups_keep_their_backend():
     assert dist.group.WORLD.name() == "tally" and dist.get_backend() == "gloo"
     assert dist.new_subgroups_by_enumeration([[0, 1], [2, 3]])[0].name() == "gloo"
     assert dist.new_subgroups_by_enumeration([[0, 2], [1, 3]])[0].name() == "tally"
+
+
+def test_unequal_hosts_are_divided_into_equal_groups():
+    for hosts, expected in (("aabb", [[0, 1], [2, 3]]), ("aab", [[0], [1], [2]]), ("aaaabb", [[0, 1], [2, 3], [4, 5]]),
+                            ("ababaa", [[0, 2], [1, 3], [4, 5]]), ("aaabbbbbb", [[0, 1, 2], [3, 4, 5], [6, 7, 8]]),
+                            ("aaaabbbbbb", [[0, 1], [2, 3], [4, 5], [6, 7], [8, 9]])):
+        assert equal_groups(hosts.encode()) == expected, hosts
+    for hosts, named in ("aaab", {}), ("abcd", {"site": ["a", "b"]}):
+        with mock.patch("socket.gethostname", return_value=hosts[RANK]):
+            groups = Groups(None, named)
+        assert (groups.size, groups.index, groups.peer_comm.size) == (1, RANK, 4)
+        groups.peer_comm.close()
+    refuses("--group-size 3 does not divide the 4 ranks", lambda: Groups(3, {}))
 
 
 def test_exchanges_of_every_step():

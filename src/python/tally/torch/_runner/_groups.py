@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import fnmatch
 import hashlib
+import math
 import os
 import socket
 from collections.abc import Callable, Mapping, Sequence
@@ -23,7 +24,7 @@ from tally.torch._backend import _process_group, _store
 from tally.torch._backend._pending import pending
 from tally.torch._flat import find_different
 from tally.torch._runner import _cuda_fallback
-from tally.torch._runner._merge_reports import warn
+from tally.torch._runner._merge_reports import say, warn
 from tally.torch._torch_internals import private
 
 _BROADCAST_BYTES = 250 << 20  # of one message inside a group, as in DDP
@@ -40,16 +41,33 @@ def _gather(comm: Comm, text: str) -> list[int]:
     return list(comm.all_reduce(identities).tolist())
 
 
-def _label(comm: Comm, size: int | None, named: Mapping[str, Sequence[str]]) -> str:
-    if size:
-        return f"ranks {comm.rank // size}"
+def _label(named: Mapping[str, Sequence[str]]) -> str:
     host = socket.gethostname()
     names = (name for name, patterns in named.items() if any(fnmatch.fnmatch(host, p) for p in patterns))
     return next((f"group {name}" for name in names), f"host {host}")
 
 
+def _divide(ranks: list[int], size: int) -> list[list[int]]:
+    if len(ranks) % size:
+        raise TallyError(f"--group-size {size} does not divide the {len(ranks)} ranks of the job; omit it to form groups by host")
+    return [ranks[first:first + size] for first in range(0, len(ranks), size)]
+
+
+def equal_groups(labels: Sequence[int]) -> list[list[int]]:
+    """Returns the largest groups of one size in which all ranks have the same label, ordered by their first ranks."""
+    alike = [[rank for rank, own in enumerate(labels) if own == label] for label in dict.fromkeys(labels)]
+    counts = [len(ranks) for ranks in alike]
+    size = math.gcd(*counts)
+    if size < max(counts):
+        say(f"the hosts or named groups have {', '.join(map(str, counts))} ranks, so they are divided into "
+            f"{len(labels) // size} groups of {size}")
+    return sorted(group for ranks in alike for group in _divide(ranks, size))
+
+
 class Groups:
     """The groups of all ranks: by default one for each host.  Creation is collective.
+
+    Each rank needs a peer in every group, so hosts or named groups of unequal sizes are divided into equal groups.
 
     Args:
         size: If given, a group is so many consecutive ranks.
@@ -64,16 +82,12 @@ class Groups:
 
     def __init__(self, size: int | None, named: Mapping[str, Sequence[str]]) -> None:
         comm = default()
-        labels, hosts = _gather(comm, _label(comm, size, named)), _gather(comm, socket.gethostname())
-        self.members = [[rank for rank, own in enumerate(labels) if own == label] for label in dict.fromkeys(labels)]
+        labels, hosts = _gather(comm, _label(named)), _gather(comm, socket.gethostname())
+        self.members = _divide(list(range(comm.size)), size) if size else equal_groups(labels)
         self.count, self.size = len(self.members), len(self.members[0])
         for name in named:
             if _identity(f"group {name}") not in labels:
                 warn(f"--group {name} has no effect: it matches no host of the job")
-        if any(len(ranks) != (size or self.size) for ranks in self.members):
-            raise TallyError("all groups need the same number of ranks, but they have "
-                             f"{', '.join(str(len(ranks)) for ranks in self.members)}; choose a --group-size "
-                             "that divides the ranks of every host")
         self.index = next(i for i, ranks in enumerate(self.members) if comm.rank in ranks)
         self.position = self.members[self.index].index(comm.rank)
         self._is_one_host = len({hosts[rank] for rank in self.members[self.index]}) == 1
