@@ -19,6 +19,7 @@ from torch.distributed.algorithms.ddp_comm_hooks import default_hooks, powerSGD_
 from torch.nn.parallel import DistributedDataParallel
 
 import tally.torch
+from several_tensors import compare_with_gloo
 
 dist.init_process_group("tally")
 RANK, SIZE = dist.get_rank(), dist.get_world_size()
@@ -290,7 +291,7 @@ unusual_reductions()
 for length in (3, 20001):
     rooted(length)
     unrooted(length)
-for check in (objects, point_to_point, gloo_groups, subgroups, asynchronous, hooks, hook_state,
+for check in (objects, point_to_point, gloo_groups, compare_with_gloo, subgroups, asynchronous, hooks, hook_state,
               hook_state_of_rank_0_with_the_replies_of_an_earlier_release, blocking_call_returns_work, exit_before_barrier):
     check()
 print(f"rank {RANK} passed")

@@ -11,6 +11,7 @@ Each method passes the addresses of its tensors to the library and returns at on
 
 from __future__ import annotations
 
+import collections
 import inspect
 import itertools
 import json
@@ -65,6 +66,18 @@ def _per_rank(tensors: Any) -> list[Tensor]:
     return list(_only(tensors) if tensors and not isinstance(tensors[0], Tensor) else tensors)
 
 
+def _check_count(tensors: Sequence[Any], count: int, what: str) -> None:
+    if len(tensors) != count:
+        raise TallyError(f"expected {count} {what}, got {len(tensors)}")
+
+
+def _find_shared(tensors: Sequence[Tensor]) -> list[bool]:
+    """Returns for each tensor whether another one has the same storage, so that they may overlap."""
+    storages = [tensor if tensor.is_sparse else tensor.untyped_storage() for tensor in tensors]
+    counts = collections.Counter(storages)
+    return [counts[storage] > 1 for storage in storages]
+
+
 def _root(options: Any) -> int:
     return int(getattr(options, "rootRank", options or 0))
 
@@ -92,13 +105,13 @@ def _dtype_of(tensors: Sequence[Tensor]) -> int:
     return _DTYPES.get(tensors[0].dtype, 0)
 
 
-def _reducible(work: Work, tensor: Tensor, reduction: int, factor: Any, write: bool) -> Tensor:
-    """Returns ``tensor``, or a stand-in whose dtype the library can reduce, times ``factor``."""
+def _reducible(work: Work, tensor: Tensor, reduction: int, factor: Any, write: bool, copy: bool = False) -> Tensor:
+    """Returns ``tensor``, or a stand-in whose dtype the library can reduce, times ``factor``.  ``copy`` demands a stand-in."""
     if tensor.is_complex():
         if reduction > _REDUCTIONS["AVG"]:
             raise TallyError("complex tensors can be reduced only with SUM or AVG")
         tensor = torch.view_as_real(tensor)
-    if tensor.dtype in _DTYPES and factor is None:
+    if tensor.dtype in _DTYPES and factor is None and not copy:
         return tensor
     work.finish_earlier()
     values = tensor.detach().to("cpu", None if tensor.dtype in _DTYPES else torch.float32,
@@ -191,11 +204,11 @@ class ProcessGroup(dist.ProcessGroup):
         if len(tensors) == 1 and factor is None and (dtype := _DTYPES.get(tensors[0].dtype)) and not tensors[0].is_sparse:
             return self._in_place(tensors[0], (kind, dtype, reduction, root), waits, True, write)
         work = self._work(tensors, waits=waits)
-        for tensor in tensors:
+        for tensor, is_shared in zip(tensors, _find_shared(tensors)):  # in place, an overlap would be reduced twice
             if tensor.is_sparse and kind == _ALL_REDUCE and reduction == _REDUCTIONS["SUM"]:
                 self._sum_sparse(tensor)
                 continue
-            values = _reducible(work, tensor, reduction, factor, write)
+            values = _reducible(work, tensor, reduction, factor, write, copy=is_shared)
             work.start((kind, _DTYPES[values.dtype], reduction, root, 0), (),
                        (work.buffer(values, True, write),))
         return work
@@ -214,13 +227,14 @@ class ProcessGroup(dist.ProcessGroup):
                                                  tensor.shape).coalesce())
 
     def allreduce(self, tensors: Any, opts: Any = None, op: Any = None) -> Work:
-        return self._reduce(_ALL_REDUCE, _listed(tensors), op if opts is None else opts, 0)
+        return self._reduce(_ALL_REDUCE, [_only(tensors)], op if opts is None else opts, 0)
 
-    allreduce_coalesced = allreduce
+    def allreduce_coalesced(self, tensors: Any, opts: Any = None) -> Work:
+        return self._reduce(_ALL_REDUCE, _listed(tensors), opts, 0)
 
     def reduce(self, tensors: Any, opts: Any = None, op: Any = None) -> Work:
         has_op = hasattr(opts, "reduceOp")
-        return self._reduce(_REDUCE, _listed(tensors), opts if has_op else op, _root(opts))
+        return self._reduce(_REDUCE, [_only(tensors)], opts if has_op else op, _root(opts))
 
     def _reduce_scatter(self, work: Work, output: Tensor, inputs: Tensor | list[Tensor],
                         options: Any) -> Work:
@@ -241,6 +255,7 @@ class ProcessGroup(dist.ProcessGroup):
 
     def reduce_scatter_tensor_coalesced(self, outputs: list[Tensor], inputs: list[Tensor],
                                         opts: Any = None) -> Work:
+        _check_count(outputs, len(inputs), "outputs")
         work = self._work(outputs)
         for output, stacked in zip(outputs, inputs):
             self._reduce_scatter(work, output, stacked, opts)
@@ -273,6 +288,8 @@ class ProcessGroup(dist.ProcessGroup):
 
     def allgather_coalesced(self, output_lists: list[list[Tensor]], inputs: list[Tensor],
                             opts: Any = None) -> Work:
+        for outputs in output_lists:
+            _check_count(outputs, len(inputs), "outputs for each rank")
         work = self._work([tensor for outputs in output_lists for tensor in outputs])
         for i, tensor in enumerate(inputs):
             self._move(work, _ALL_GATHER, [tensor], [outputs[i] for outputs in output_lists])
@@ -284,6 +301,7 @@ class ProcessGroup(dist.ProcessGroup):
 
     def allgather_into_tensor_coalesced(self, outputs: list[Tensor], inputs: list[Tensor],
                                         opts: Any = None) -> Work:
+        _check_count(outputs, len(inputs), "outputs")
         work = self._work(outputs, waits=_waits(opts))
         for stacked, piece in zip(outputs, inputs):
             self._check_stacked("all_gather_into_tensor", stacked, piece)
