@@ -5,32 +5,35 @@
 . "$(dirname "$0")/python-lib.sh"
 use_pytorch_2
 use_package
+programs=$root/tests/python
 
 for n in 1 2 3; do
     with_full_exit program "$n" arrays || fail "arrays on $n ranks: $(tail -n 20 "$work/out")"
-    program "$n" models || fail "models on $n ranks: $(tail -n 20 "$work/out")"
 done
-for n in 2 3; do
-    with_full_exit program "$n" wrappers || fail "wrappers on $n ranks: $(tail -n 20 "$work/out")"
+sizes=(2)
+if is_full; then
+    sizes+=(3)
+    program 1 models || fail "models on 1 rank: $(tail -n 20 "$work/out")"
+fi
+for n in "${sizes[@]}"; do
+    with_full_exit program "$n" in_turn "$programs"/{wrappers,models}.py || fail "on $n ranks: $(tail -n 20 "$work/out")"
 done
 program 2 cases_device && grep -q "staged passed" "$work/out" || fail "staging: $(tail -n 20 "$work/out")"
 
-# A program for DistributedDataParallel moves by two lines besides its heading, and learns as much.
 example=$root/docs/example
+awk '/^```/ { inside = $0 == "```python"; next } inside' "$root/README.md" >"$work/readme.py"
+port=$("$python" -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])')
+captured $MPIEXEC -n 2 bash -c 'RANK=${OMPI_COMM_WORLD_RANK:-$PMI_RANK} exec "$@"' - \
+    env WORLD_SIZE=2 MASTER_ADDR=127.0.0.1 MASTER_PORT="$port" "$python" "$programs/in_turn.py" \
+    "$example"/{ddp,train}.py "$work/readme.py" || fail "examples: $(tail -n 20 "$work/out")"
+
+# A program for DistributedDataParallel moves by two lines besides its heading, and learns as much.
 changed=$(diff <(tail -n +4 "$example/ddp.py") <(tail -n +4 "$example/train.py") | grep -c '^>')
 [ "$changed" -le 4 ] || fail "ddp.py and train.py differ in $changed lines"
-port=$("$python" -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])')
-for name in ddp train; do
-    timeout 300 $MPIEXEC -n 2 bash -c 'RANK=${OMPI_COMM_WORLD_RANK:-$PMI_RANK} exec "$@"' - \
-        env WORLD_SIZE=2 MASTER_ADDR=127.0.0.1 MASTER_PORT="$port" "$python" "$example/$name.py" >"$work/out" 2>&1 ||
-        fail "$name.py: $(tail -n 5 "$work/out")"
-    grep -o '2 ranks: .*' "$work/out" >"$work/$name" || fail "$name.py prints no result: $(tail -n 5 "$work/out")"
-done
-cmp -s "$work/ddp" "$work/train" || fail "DDP and Tally differ: $(cat "$work/ddp" "$work/train")"
+mapfile -t results < <(grep -o '2 ranks: .* loss [0-9.]*' "$work/out")
+[[ ${#results[@]} == 2 && ${results[0]} == "${results[1]}" ]] || fail "DDP and Tally differ: ${results[*]}"
 
 # The README's program learns: an untrained model has a loss of 1.6.
-awk '/^```/ { inside = $0 == "```python"; next } inside' "$root/README.md" >"$work/readme.py"
-timeout 300 $MPIEXEC -n 2 "$python" "$work/readme.py" >"$work/out" 2>&1 || fail "README: $(tail -n 5 "$work/out")"
 grep -q 'rank 1: loss 0\.[0-4]' "$work/out" || fail "the README's program does not learn: $(tail -n 5 "$work/out")"
 
 # fails HOW CODE WORDS

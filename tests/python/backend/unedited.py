@@ -40,7 +40,7 @@ def restart(backend):
 
 def main_module():
     assert os.path.isabs(__file__) and sys.argv[0] == "unedited.py"
-    atexit.register(lambda: print("pickled at exit:", type(pickle.loads(pickle.dumps(Settings()))).__name__))
+    atexit.register(lambda: print(f"pickled at exit: {type(pickle.loads(pickle.dumps(Settings()))).__name__}"))
 
 
 def gpu_tensor():
