@@ -40,7 +40,7 @@ static void add_swap(tally_strbuf *swaps, tally_split split, uint64_t a, uint64_
 /* Swaps the moved rows to the end of their sets.  A duplicate of a present training row has not moved: the user
  * has put it into both sets. */
 static tally_status omit_moved_rows(const tally_source *s,
-                                    const tally_split_record *earlier,
+                                    const tally_continued_split *c,
                                     const tally_marked_rows *training,
                                     uint64_t omitted[3], tally_strbuf *swaps)
 {
@@ -60,8 +60,9 @@ static tally_status omit_moved_rows(const tally_source *s,
             const uint64_t fingerprint = m.at[i].fingerprint;
 
             has_moved[i] =
-                tally_fingerprints_has(&earlier->of[TALLY_TEST], fingerprint) ||
-                (tally_fingerprints_has(&earlier->of[TALLY_TRAIN], fingerprint) &&
+                tally_fingerprints_has(&c->earlier->of[TALLY_TEST], fingerprint) ||
+                (!c->scores_given &&
+                 tally_fingerprints_has(&c->earlier->of[TALLY_TRAIN], fingerprint) &&
                  !tally_fingerprints_has(&present, fingerprint));
             omitted[split] += has_moved[i];
         }
@@ -76,18 +77,18 @@ static tally_status omit_moved_rows(const tally_source *s,
 }
 
 tally_status tally_split_match_find(tally_split_match *m, const tally_source *s,
-                                    const tally_split_record *earlier)
+                                    const tally_continued_split *c)
 {
     TALLY_SCOPED_MARKED_ROWS rows = {0};
     TALLY_SCOPED_STRBUF swaps = {0};
     uint64_t omitted[3] = {0};
 
     TALLY_TRY(tally_marked_rows_read(&rows, s, TALLY_TRAIN));
-    TALLY_TRY(omit_moved_rows(s, earlier, &rows, omitted, &swaps));
+    TALLY_TRY(omit_moved_rows(s, c, &rows, omitted, &swaps));
     *m = (tally_split_match){.order = rows.order,
                              .moved = omitted[TALLY_VALIDATE] + omitted[TALLY_TEST]};
     for (size_t i = 0; i < rows.count; i++) {
-        const int split = tally_split_record_find(earlier, rows.at[i].fingerprint);
+        const int split = tally_split_record_find(c->earlier, rows.at[i].fingerprint);
 
         m->held_out += split == TALLY_VALIDATE;
         m->fresh += split == TALLY_UNRECORDED;
@@ -236,7 +237,7 @@ tally_status tally_source_continue_split(tally_source *s, tally_continued_split 
     TALLY_SCOPED_STRBUF swaps = {0};
 
     TALLY_TRY(tally_marked_rows_read(&rows, s, TALLY_TRAIN));
-    TALLY_TRY(omit_moved_rows(s, c->earlier, &rows, c->omitted, &swaps));
+    TALLY_TRY(omit_moved_rows(s, c, &rows, c->omitted, &swaps));
     if (c->size > 0) TALLY_TRY(choose_held_out(s, &rows, c, &swaps));
     TALLY_TRY(tally_strbuf_status(&swaps));
     return swaps.n

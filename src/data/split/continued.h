@@ -7,6 +7,8 @@
 
 typedef struct tally_continued_split {
     const tally_split_record *earlier;
+    bool
+        scores_given; /* the source's own sets keep their trained samples, unless the record omits them */
     double size;     /* of the validation set, as in data/holdout.h */
     uint64_t seed;   /* with which the sampler holds rows out */
     bool is_new_run; /* otherwise only recorded samples are held out, and all of them */
@@ -24,8 +26,9 @@ typedef struct tally_split_match {
     size_t moved; /* rows of the other sets that have left the training set */
 } tally_split_match;
 
+/* It needs only the first two fields of c. */
 tally_status tally_split_match_find(tally_split_match *m, const tally_source *s,
-                                    const tally_split_record *earlier);
+                                    const tally_continued_split *c);
 
 /* Renumbers the rows of s, so that a sampler that holds out c->held_out rows takes no trained ones. */
 tally_status tally_source_continue_split(tally_source *s, tally_continued_split *c);

@@ -12,6 +12,7 @@
 
 #include "base/declaration.h"
 #include "base/spec/pairs.h"
+#include "base/text.h"
 #include "comm/collective/butterfly/merge.h"
 #include "data/json.h"
 #include "data/source.h"
@@ -104,6 +105,15 @@ static bool would_validate_duplicates(const tally_run *run, const tally_split_re
            tally_fingerprints_intersect(&r->of[TALLY_VALIDATE], &r->of[TALLY_TRAIN]);
 }
 
+/* Otherwise an evaluation scores the test files that it is given as they are. */
+static bool draws_test_set(const char *spec)
+{
+    char value[TALLY_PATH_MOST];
+
+    return stored_spec_value(spec, "test", value) &&
+           tally_text_real(value, &(double){0});
+}
+
 /* Other data options may give the same files other features, so that no sample is recognized. */
 static tally_status compare_rows(const tally_run *run,
                                  const tally_saved_schema *earlier,
@@ -112,7 +122,9 @@ static tally_status compare_rows(const tally_run *run,
 {
     const tally_split_match *match = &e->match;
 
-    TALLY_TRY(tally_split_match_find(&e->match, &run->source, &e->record));
+    e->split.scores_given =
+        run->like && files != FILES_IDENTICAL && !draws_test_set(run->options->data);
+    TALLY_TRY(tally_split_match_find(&e->match, &run->source, &e->split));
     const bool is_same =
         match->order == (uint64_t)json_integer_value(json_object_get(record, "order"));
     const bool has_known = match->fresh < run->source.train_count;
@@ -225,7 +237,7 @@ tally_status run_compare_samples(tally_run *run, const tally_saved_schema *earli
     const tally_status status = tally_arena_check(&in->memory, "a record of samples");
 
     TALLY_TRY(run->resume || run->like ? status : tally_agree(run->comm, status));
-    *in->samples = (earlier_samples){0};
+    *in->samples = (earlier_samples){.split.earlier = &in->samples->record};
     if (!run->resume && !run->like) return begin(run, earlier, description);
     if (!description || !run->source.ops || run->source.unlabelled) return TALLY_OK;
     return run->like ? evaluate(run, earlier, description) : resume(run, description);

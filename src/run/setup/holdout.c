@@ -58,8 +58,10 @@ tally_status run_stratify(tally_run *run, const tally_saved_schema *earlier)
     if (!e || !e->follows_record)
         return run_follows_blocks(run) ? TALLY_OK
                                        : tally_source_stratify(s, seed, size);
-    e->split = (tally_continued_split){
-        &e->record, size, seed, !run->resume && !run->like, run_follows_blocks(run)};
+    e->split.size = size;
+    e->split.seed = seed;
+    e->split.is_new_run = !run->resume && !run->like;
+    e->split.has_blocks = run_follows_blocks(run);
     TALLY_TRY(tally_source_continue_split(s, &e->split));
     if (e->split.is_new_run && size > 0 && !e->split.held_out &&
         request_overrides(run->config, "validate"))
@@ -113,7 +115,9 @@ tally_status run_omit_trained_samples(tally_run *run)
 
         if (!omitted) continue;
         *count[split] -= omitted;
-        if (!*count[split] && e->split.is_new_run)
+        if (!*count[split] && e->split.is_new_run &&
+            request_overrides(run->config,
+                              split == TALLY_TEST ? "data.test" : "data.validation"))
             return TALLY_FAIL(MISMATCH, "%s has trained on all %s samples; name others",
                               run->options->start, tally_split_words[split]);
         tally_text_append(run->source.note, sizeof run->source.note, &used,
