@@ -14,6 +14,7 @@
 #include "base/spec/pairs.h"
 #include "base/text.h"
 #include "comm/collective/butterfly/merge.h"
+#include "data/holdout.h"
 #include "data/json.h"
 #include "data/source.h"
 #include "data/split/rows.h"
@@ -22,7 +23,6 @@
 #include "run/data/files.h"
 #include "run/data/order.h"
 #include "run/internals.h"
-#include "run/plan/request.h"
 #include "run/setup/sample_recovery.h"
 
 #include <string.h>
@@ -139,6 +139,18 @@ static tally_status compare_rows(const tally_run *run,
     return TALLY_OK;
 }
 
+static bool has_other_size(const tally_run *run, const json_t *description)
+{
+    double before, now;
+
+    if (!tally_holdout_parse(tally_description_option(description, "validate"),
+                             &before) &&
+        !tally_holdout_parse(run->options->holdout, &now))
+        return before < now || before > now;
+    tally_error_clear();
+    return false;
+}
+
 static tally_status compare_samples(const tally_run *run,
                                     const tally_saved_schema *earlier,
                                     const json_t *description, const json_t *record,
@@ -147,7 +159,7 @@ static tally_status compare_samples(const tally_run *run,
     earlier_samples *e = run_internals_of(run)->samples;
     const bool was_continued =
         json_is_true(json_object_get(description, CONTINUED_SPLIT_KEY));
-    const bool is_resized = run->like && request_overrides(run->config, "validate");
+    const bool is_resized = run->like && has_other_size(run, description);
     const bool is_same = files == FILES_IDENTICAL || files == FILES_SAME;
 
     e->has_overlap = !(run->like && files == FILES_IDENTICAL) &&

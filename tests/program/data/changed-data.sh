@@ -64,6 +64,7 @@ unvalidated --init-from second.safetensors "${data[@]}"
 # Every held-out row has a duplicate in the training set.
 { rows 20 && rows 20 && rows 20 && rows 20 && rows 20; } | table
 first "${data[@]}"
+equal "$(validation loss first)" "$loss" "eval of a run with duplicates"
 unvalidated --init-from first "${data[@]}"
 
 # The record also has the samples of the runs before the last.
