@@ -17,6 +17,10 @@
  * The options mean what they do in `tally train`, and open keys are derived as there.  The vote
  * has error feedback; exchange vote:feedback=0 is the plain majority of the signs.
  *
+ * Under the vote, PowerSGD and the compressor sign, a weight whose gradient stays zero on all ranks
+ * gets the result zero.  For this the ranks exchange a byte per tensor and step, and the changes of
+ * their zeros; the ledger does not count these.
+ *
  * The library prints nothing, installs no signal handlers and changes no thread counts.
  * All ranks must declare the same tensors and options, and take the same steps. */
 

@@ -184,8 +184,11 @@ static tally_status open_exchange(tally_sync *s)
     s->exchange = (tally_exchange){
         .codec = o->codec, .aggregate = o->aggregate, .in_place = true};
     tally_state_close(&s->passes);
+    zero_mask_close(&s->zeros);
     TALLY_TRY(tally_exchange_open(&s->exchange, o->exchange, s->comm, &s->layout,
                                   s->buckets, s->bucket_count, o->seed));
+    TALLY_TRY(zero_mask_open(&s->zeros, &s->exchange));
+    s->gradient.zeros = s->zeros.exchange ? &s->zeros : NULL;
     return sync_passes_open(&s->passes, &s->exchange, 0);
 }
 
@@ -321,6 +324,7 @@ static void enter_step(tally_sync *s, double began)
     if (s->last_ended <= 0) s->last_ended = began;
     memset(s->ready, 0, s->layout.count * sizeof *s->ready);
     s->first_ready = s->layout.count;
+    s->zeros.pass = sync_passes_current(&s->passes);
     s->in_step = true;
 }
 
@@ -517,6 +521,7 @@ void tally_sync_close(tally_sync *s)
     free(s->gradient.buffer);
     tally_arena_free(&s->arena);
     tally_state_close(&s->passes);
+    zero_mask_close(&s->zeros);
     free(s);
 }
 
@@ -539,8 +544,9 @@ static tally_status describe_state(tally_sync *s, tally_program_state *state)
         .parts = {{"exchange", &s->exchange.state},
                   {"aggregate", &s->exchange.aggregator.state},
                   {PLUGIN_PART, plugin_state_of(&s->exchange)},
-                  {"passes", &s->passes}           },
-        .part_count = 4,
+                  {"passes", &s->passes},
+                  {ZERO_MASK_PART, &s->zeros.state}},
+        .part_count = 5,
         .metadata = { "format", "tally exchange 1", "exchange", s->options->exchange,
                   "codec", s->options->codec, "layout", state->layout, "ranks",
                   state->ranks, "rank", state->rank}
@@ -565,16 +571,29 @@ static tally_status restore_arrays(tally_sync *s, const tally_program_state *sta
 
     TALLY_TRY(tally_safetensors_parse(&file, state->what, bytes, size));
     const tally_array *parked = tally_safetensors_find(&file, "passes.parked");
-    tally_state other = s->passes;
+    const tally_array *history = tally_safetensors_find(&file, ZERO_MASK_ARRAY);
+    tally_state passes = s->passes, zeros = s->zeros.state;
+
+    s->zeros.state = (tally_state){0};
     tally_status status = sync_passes_open(
         &s->passes, &s->exchange, parked ? parked->bytes / sizeof(tally_real) : 0);
 
     if (!status)
+        status = zero_mask_open_state(&s->zeros, &s->zeros.state,
+                                      history ? history->bytes : 0);
+    if (!status)
         status = tally_program_state_restore(state, NULL, bytes, size, &s->step);
-    tally_state_close(status ? &s->passes : &other);
-    if (status) s->passes = other;
-    if (!status) sync_passes_note(&s->passes, SYNC_RESTORED);
-    return status;
+    tally_state_close(status ? &s->passes : &passes);
+    tally_state_close(status ? &s->zeros.state : &zeros);
+    if (status) {
+        s->passes = passes;
+        s->zeros.state = zeros;
+        return status;
+    }
+    if (!history) zero_mask_assume_gradients(&s->zeros);
+    s->zeros.is_verified = false;
+    sync_passes_note(&s->passes, SYNC_RESTORED);
+    return TALLY_OK;
 }
 
 tally_status tally_sync_restore(tally_sync *s, const void *bytes, size_t size)

@@ -9,6 +9,7 @@
 #include "api/sync_passes.h"
 #include "base/allocation.h"
 #include "kernels/device/sums.h"
+#include "parallel/buckets/zero_mask.h"
 #include "parallel/device/device_exchange.h"
 #include "run/health/stall.h"
 
@@ -49,6 +50,7 @@ struct tally_sync {
     gradient_sync
         gradient; /* its buffer, once a step needs one, also receives the result */
     tally_state passes;
+    zero_mask zeros;
     stall_monitor stall;
     struct tally_folder *folder;
     struct tally_metrics *metrics;

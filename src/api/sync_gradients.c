@@ -207,6 +207,7 @@ static tally_status exchange(tally_sync *s, double rate, bool is_wanted, bool is
 
         if (!s->ready[i]) TALLY_TRY(add(s, i, omits));
     }
+    s->zeros.is_discarded = !is_wanted;
     TALLY_TRY(device_exchange_finish(&s->on_device));
     return sync_end_step(s, fmax(begin, s->began));
 }

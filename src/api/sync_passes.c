@@ -175,6 +175,11 @@ tally_status sync_passes_select(tally_state *passes, tally_exchange *x,
     return switch_to(passes, x, placed, step, state_of(c, c->groups, 0, states));
 }
 
+size_t sync_passes_current(const tally_state *passes)
+{
+    return passes->count ? ((const schedule *)passes->at[PASS_SCHEDULE])->current : 0;
+}
+
 tally_status sync_passes_clear(tally_state *passes, tally_exchange *x,
                                device_state *placed, uint64_t step)
 {

@@ -34,6 +34,9 @@ tally_status sync_passes_open(tally_state *passes, const tally_exchange *x,
 tally_status sync_passes_select(tally_state *passes, tally_exchange *x,
                                 device_state *placed, uint64_t step);
 
+/* The number of that pass's state, from 0. */
+size_t sync_passes_current(const tally_state *passes);
+
 /* Zeroes the state of that pass, except for its levels. */
 tally_status sync_passes_clear(tally_state *passes, tally_exchange *x,
                                device_state *placed, uint64_t step);

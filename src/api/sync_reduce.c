@@ -105,6 +105,7 @@ static tally_status reduce_buckets(tally_sync *s, reduction *r)
 bool sync_can_reduce_in_place(const tally_sync *s)
 {
     if (!device_is_host(s->device) || s->on_device.method->has_kernels) return false;
+    if (s->gradient.zeros) return false;
     for (const sync_input *in = s->inputs; in < s->inputs + s->layout.count; in++)
         if (in->values && (in->earlier || in->type != DEVICE_REAL)) return false;
     return true;

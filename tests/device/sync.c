@@ -310,8 +310,17 @@ Test(device_sync, a_program_may_reuse_a_tensor_that_it_has_sent)
 
 /* ---- traffic and memory ---- */
 
-static tally_status count_bytes(tally_comm *c, void *)
+static void replace_zeros(loop *l)
 {
+    for (size_t t = 0; t < LOOP_TENSORS; t++)
+        for (size_t i = 0; i < loop_count(l, t); i++)
+            if (loop_get(l, t, i) == 0) loop_set(l, t, i, 1);
+}
+
+/* Zeros add a bit each way. */
+static tally_status count_bytes(tally_comm *c, void *context)
+{
+    const bool has_zeros = *(const bool *)context;
     const loop_model model = {
         .options = {"strategy",  "vote",   "bucket",   "256"   },
         .shapes = { {200, 784}, {1, 200}, {400, 200}, {1, 400}, {300, 400}, {1, 300}}
@@ -321,8 +330,10 @@ static tally_status count_bytes(tally_comm *c, void *)
 
     TALLY_TRY(loop_open(&l, c, &model, mock_open(&record)));
     const double weights = (double)tally_sync_layout(l.sync)->length;
+    const double limit = has_zeros ? 0.4 + 2.0 / 8 : 0.4;
 
     loop_fill(&l, 0, 1);
+    if (!has_zeros) replace_zeros(&l);
     for (int step = 0; step < 3; step++) {
         TALLY_TRY(loop_upload(&l));
         record.copied = 0;
@@ -331,7 +342,7 @@ static tally_status count_bytes(tally_comm *c, void *)
         TALLY_TRY(
             tally_sync_complete(l.sync, 0, l.summary, TALLY_SYNC_SCALED_SIGNS, 1));
         tally_sync_optimizer_step(l.sync);
-        cr_expect(step == 0 || (double)record.copied <= 0.4 * weights, "%zu",
+        cr_expect(step == 0 || (double)record.copied <= limit * weights, "%zu",
                   record.copied);
     }
     const double held = (double)(record.most_held - 2 * l.bytes);
@@ -346,7 +357,8 @@ static tally_status count_bytes(tally_comm *c, void *)
 
 Test(device_sync, the_vote_copies_only_bits_and_holds_little_beside_its_residual)
 {
-    expect_ok(tally_launch("sim:ranks=2", count_bytes, NULL));
+    expect_ok(tally_launch("sim:ranks=2", count_bytes, &(bool){false}));
+    expect_ok(tally_launch("sim:ranks=2", count_bytes, &(bool){true}));
 }
 
 /* ---- mistakes of a program ---- */

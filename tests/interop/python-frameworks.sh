@@ -12,4 +12,5 @@ runner 3 "$root/tests/python/backend/frameworks.py" "$work" "$golden/lm/llama3-r
 ! grep "tally: WARNING" "$work/out" || fail "the runner warns"
 
 runner 2 --strategy vote --group-size 1 "$root/tests/python/backend/accumulation.py" || fail "$(tail -n 40 "$work/out")"
+runner 2 --strategy allreduce --group-size 1 "$root/tests/python/backend/zeros.py" || fail "$(tail -n 40 "$work/out")"
 finish

@@ -55,14 +55,14 @@ INLINE uint64_t word_bits(const tally_lanes_mask held[WORD_VECTORS])
                                        << TALLY_SIGN_VALUES;
 }
 
-/* bits and mask <- the signs of the first `count` values of a block, which has zeros after them.  The
- * mask may be NULL. */
+/* bits and mask <- the signs of the first `count` values of a block, which has zeros after them.  Either
+ * may be NULL. */
 INLINE void pack_block(const tally_real *own, size_t count, uint64_t *bits,
                        uint64_t *mask)
 {
     WORDS_UNROLLED
     for (size_t w = 0; w < BLOCK_WORDS; w++) {
-        tally_lanes_mask negative[WORD_VECTORS], positive[WORD_VECTORS];
+        tally_lanes_mask negative[WORD_VECTORS], nonzero[WORD_VECTORS];
 
         if (w * WORD >= count) break;
         UNROLLED
@@ -70,13 +70,13 @@ INLINE void pack_block(const tally_real *own, size_t count, uint64_t *bits,
             const tally_lanes x = lanes_get(own, w * WORD + k * TALLY_LANES);
 
             negative[k] = x < 0;
-            positive[k] = x > 0;
+            nonzero[k] = lanes_magnitude(x) > 0;
         }
-        const uint64_t minus = word_bits(negative),
-                       plus = mask ? word_bits(positive) : 0;
+        const uint64_t minus = bits ? word_bits(negative) : 0,
+                       signs = mask ? word_bits(nonzero) : 0;
 
-        if (THREAD == 0) bits[w] = minus;
-        if (THREAD == 0 && mask) mask[w] = minus | plus;
+        if (THREAD == 0 && bits) bits[w] = minus;
+        if (THREAD == 0 && mask) mask[w] = signs;
     }
 }
 

@@ -39,7 +39,8 @@ typedef struct sample {
     double values[TENSORS][LONGEST + 1],
         earlier[TENSORS][LONGEST + 1]; /* of any type */
     tally_real flat[LENGTH], residual[LENGTH], scale[WORDS], sums[SUMS];
-    uint64_t bits[WORDS], mask[WORDS], messages[SENDERS][MESSAGE_WORDS];
+    uint64_t bits[WORDS], mask[WORDS], nonzero[WORDS], messages[SENDERS][MESSAGE_WORDS];
+    unsigned char has_zeros[8];
     signs_unit units[UNITS];
     /* The rest has addresses, and is not compared. */
     device_tensor tensors[TENSORS], in_blocks[TENSORS];
@@ -159,7 +160,9 @@ static tally_status run_sign_feedback(device *d, sample *s)
         .lead = 4,
         .size = (tally_real)1.3,
         .limit = 3,
-        .growth = 2
+        .growth = 2,
+        .nonzero = s->nonzero,
+        .has_zeros = s->has_zeros
     };
 
     TALLY_TRY(device_run(d, KERNEL_sign_feedback, &a, device_items(a.span)));
@@ -203,7 +206,7 @@ static tally_status run_store(device *d, sample *s)
         {all,              {0, LENGTH}, .bits = s->bits, .mask = s->mask},
         {all, {64, 700},            .bits = s->bits},
         {all,       {1001, 600},.values = s->flat},
-        {all,              {2703, 700},        .values = s->flat},
+        {all,              {2752, 651},        .values = s->flat, .mask = s->nonzero},
         {all,                {3500, 30}                        },
     };
 

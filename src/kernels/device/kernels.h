@@ -14,7 +14,7 @@
 #include "tally/layout.h"
 
 /* An item of load, store and sign_feedback is so many coordinates of their span. */
-enum { KERNEL_ITEM_VALUES = 1024 };
+enum { KERNEL_ITEM_VALUES = 1024, KERNEL_FLAG_WORDS = 16 };
 
 /* The values of tally_sync_type. */
 typedef enum device_type {
@@ -67,10 +67,10 @@ typedef struct load_arguments {
 } load_arguments;
 
 /* Stores a result in the tensors: values[i] for coordinate span.first + i; or else -1 where the bit
- * is set, 0 where the mask is clear and otherwise 1; or else 1. */
+ * is set and otherwise 1; or else 1.  Values and bits give 0 where the mask is clear. */
 typedef struct store_arguments {
     device_tensors tensors;
-    tally_span span; /* with bits, it begins at a multiple of 64 */
+    tally_span span; /* with bits or a mask, it begins at a multiple of 64 */
     const tally_real *values;
     const uint64_t *bits, *mask;
 } store_arguments;
@@ -87,8 +87,12 @@ typedef struct sign_feedback_arguments {
     device_tensors tensors;
     tally_span span;              /* begins at a multiple of 64 */
     tally_real *residual, *scale; /* e and c */
-    uint64_t *bits, *mask;        /* s < 0 and s != 0; the mask may be NULL */
+    uint64_t *bits, *mask;        /* s < 0 and s != 0; NULL: no vote; no mask */
     tally_real gain, lead, size, limit, growth;
+    /* Each may be NULL.  The bits of v != 0, without NaN; and a flag that is raised for each
+     * KERNEL_FLAG_WORDS of them in which one is clear. */
+    uint64_t *nonzero;
+    unsigned char *has_zeros;
 } sign_feedback_arguments;
 
 /* A part of a message of the compressor `sign`, and an item of the next two kernels.  It begins with

@@ -5,7 +5,7 @@
 
 #include "kernels/device/device.h"
 
-enum { DEVICE_ARENA_BLOCKS = 16 };
+enum { DEVICE_ARENA_BLOCKS = 20 };
 
 /* Owns a few allocations that have one lifetime.  Starts as {d}. */
 typedef struct device_arena {

@@ -106,6 +106,21 @@ INLINE void vote_on_block(const sign_feedback_arguments *f, size_t first, size_t
     }
 }
 
+INLINE void mark_nonzeros(const sign_feedback_arguments *f, size_t first, size_t count,
+                          const tally_real *v)
+{
+    const size_t word = first / WORD;
+
+    pack_block(v, count, nullptr, f->nonzero + word);
+    if (THREAD != 0 || !f->has_zeros) return;
+    for (size_t w = 0; w * WORD < count; w++) {
+        const uint64_t all = ~(uint64_t)0 >> (WORD - least(count - w * WORD, WORD));
+
+        if (f->nonzero[word + w] != all)
+            f->has_zeros[(word + w) / KERNEL_FLAG_WORDS] = 1;
+    }
+}
+
 KERNEL_FUNCTION kernel_sign_feedback(const void *arguments, size_t first, size_t end)
 {
     sign_feedback_arguments f = *(const sign_feedback_arguments *)arguments;
@@ -116,6 +131,8 @@ KERNEL_FUNCTION kernel_sign_feedback(const void *arguments, size_t first, size_t
         OWN_BLOCK(v);
 
         read_block(&f.tensors, start, count, v);
+        if (f.nonzero) mark_nonzeros(&f, start, count, v);
+        if (!f.bits) continue;
         if (!f.residual)
             pack_block(v, count, f.bits + start / WORD,
                        f.mask ? f.mask + start / WORD : nullptr);

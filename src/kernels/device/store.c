@@ -2,24 +2,31 @@
 
 #include "kernels/device/tensors.h"
 
-/* The mask may be NULL. */
-INLINE void expand_block(const uint64_t *bits, const uint64_t *mask, size_t count,
-                         tally_real *own)
+INLINE void expand_block(const uint64_t *bits, size_t count, tally_real *own)
 {
     WORDS_UNROLLED
     for (size_t w = 0; w < BLOCK_WORDS; w++) {
-        const bool exists = w * WORD < count;
-        const uint64_t minus = exists ? bits[w] : 0;
+        const uint64_t minus = w * WORD < count ? bits[w] : 0;
 
         UNROLLED
-        for (size_t at = 0; at < WORD; at += TALLY_LANES) {
-            tally_lanes x = tally_lanes_choose(tally_lanes_where(minus >> at),
-                                               repeat(-1), repeat(1));
+        for (size_t at = 0; at < WORD; at += TALLY_LANES)
+            lanes_put(tally_lanes_choose(tally_lanes_where(minus >> at), repeat(-1),
+                                         repeat(1)),
+                      own, w * WORD + at);
+    }
+}
 
-            if (mask && exists)
-                x = tally_lanes_choose(tally_lanes_where(mask[w] >> at), x, repeat(0));
-            lanes_put(x, own, w * WORD + at);
-        }
+INLINE void mask_block(const uint64_t *mask, size_t count, tally_real *own)
+{
+    WORDS_UNROLLED
+    for (size_t w = 0; w < BLOCK_WORDS; w++) {
+        const uint64_t kept = w * WORD < count ? mask[w] : 0;
+
+        UNROLLED
+        for (size_t at = 0; at < WORD; at += TALLY_LANES)
+            lanes_put(tally_lanes_choose(tally_lanes_where(kept >> at),
+                                         lanes_get(own, w * WORD + at), repeat(0)),
+                      own, w * WORD + at);
     }
 }
 
@@ -37,11 +44,10 @@ KERNEL_FUNCTION kernel_store(const void *arguments, size_t first, size_t end)
         if (a.values) {
             EACH_OWN (k, i, 0, count)
                 own[k] = a.values[start - a.span.first + i];
-        } else if (a.bits && a.mask) {
-            expand_block(a.bits + start / WORD, a.mask + start / WORD, count, own);
         } else if (a.bits) {
-            expand_block(a.bits + start / WORD, nullptr, count, own);
+            expand_block(a.bits + start / WORD, count, own);
         }
+        if (a.mask) mask_block(a.mask + start / WORD, count, own);
         write_block(&a.tensors, start, count, own);
     }
 }

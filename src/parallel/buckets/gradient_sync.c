@@ -6,6 +6,7 @@
 
 #include "parallel/buckets/gradient_sync.h"
 
+#include "parallel/buckets/zero_mask.h"
 #include "parallel/exchange/exchange.h"
 
 #include <string.h>
@@ -53,6 +54,10 @@ static tally_status start_bucket(gradient_sync *s, size_t k,
 
 tally_status gradient_sync_ready(gradient_sync *s, size_t first)
 {
+    const tally_span *plan = s->exchange->plan;
+
+    for (size_t k = s->unsent; s->zeros && k > 0 && plan[k - 1].first >= first; k--)
+        TALLY_TRY(zero_mask_mark(s->zeros, s->g, plan[k - 1]));
     return gradient_sync_ready_from(s, first, s->produce, s->context);
 }
 
@@ -78,6 +83,7 @@ static tally_status finish_bucket(gradient_sync *s, size_t k,
     for (tally_span left = x->plan[k], part; consume && left.count > 0;
          left.first += part.count, left.count -= part.count) {
         part = tally_exchange_part(x, k, left, &result);
+        if (s->zeros) zero_mask_apply(s->zeros, part, &result);
         TALLY_TRY(consume(context, part, result));
     }
     return TALLY_OK;
@@ -95,6 +101,7 @@ tally_status gradient_sync_finish(gradient_sync *s, gradient_sync_consumer *cons
                                   void *context)
 {
     if (s->unsent > 0) TALLY_TRY(gradient_sync_ready(s, 0));
+    if (s->zeros && consume && s->unfinished > 0) TALLY_TRY(zero_mask_agree(s->zeros));
     return gradient_sync_receive(s, 0, consume, context);
 }
 

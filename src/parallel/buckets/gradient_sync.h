@@ -29,6 +29,8 @@ typedef struct gradient_sync {
     gradient_sync_producer *produce; /* NULL: the gradient is sent as it is */
     void *context;
     comm_timer *timer; /* NULL: nothing is timed */
+    struct zero_mask *
+        zeros; /* NULL: results are the exchange's own; else g is written before ready */
 
     tally_real *g;
     uint64_t round;
@@ -52,12 +54,12 @@ static inline bool gradient_sync_converts_state(const gradient_sync *s, double r
 /* Starts every bucket that begins at index `first` or behind it.  Local: never waits. */
 tally_status gradient_sync_ready(gradient_sync *s, size_t first);
 
-/* The same with another producer than s->produce. */
+/* The same with another producer than s->produce, which has marked s->zeros. */
 tally_status gradient_sync_ready_from(gradient_sync *s, size_t first,
                                       gradient_sync_producer *produce, void *context);
 
 /* Waits for the oldest started buckets, until at most `pending` are in progress, and passes
- * their results to `consume`.  Collective. */
+ * their results to `consume`.  Not with s->zeros.  Collective. */
 tally_status gradient_sync_receive(gradient_sync *s, size_t pending,
                                    gradient_sync_consumer *consume, void *context);
 

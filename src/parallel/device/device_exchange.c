@@ -35,6 +35,8 @@ tally_status device_exchange_open(device_exchange *e, gradient_sync *gradient,
                                  layout_of(e)->count * sizeof(device_tensor)));
     TALLY_TRY(device_state_open(&e->state, &gradient->exchange->state,
                                 e->method->has_kernels ? d : &device_host));
+    if (gradient->zeros && e->method->has_kernels)
+        TALLY_TRY(device_nonzeros_open(&e->nonzeros, &e->arena, gradient->zeros));
     return e->method->open(e);
 }
 
@@ -54,6 +56,7 @@ tally_status device_exchange_begin(device_exchange *e, uint64_t round, double ra
         TALLY_TRY(device_state_fetch(&e->state));
     TALLY_TRY(gradient_sync_begin(e->gradient, round, rate, &vector));
     e->first_added = e->end_added = 0;
+    TALLY_TRY(device_nonzeros_begin(&e->nonzeros));
     return device_state_place(&e->state);
 }
 
@@ -128,6 +131,7 @@ tally_status device_exchange_send(device_exchange *e, size_t first_tensor)
 tally_status device_exchange_finish(device_exchange *e)
 {
     TALLY_TRY(device_exchange_send(e, 0));
+    TALLY_TRY(device_nonzeros_fetch(&e->nonzeros));
     return e->method->finish(e);
 }
 

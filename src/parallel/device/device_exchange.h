@@ -14,6 +14,7 @@
 
 #include "kernels/device/memory.h"
 #include "parallel/buckets/gradient_sync.h"
+#include "parallel/device/nonzeros.h"
 #include "parallel/device/state.h"
 
 /* A whole vector, as the kernel `store` reads it. */
@@ -55,7 +56,9 @@ struct device_exchange {
     device_state state;
     device_mirror tensors;         /* one device_tensor for each of the layout */
     size_t first_added, end_added; /* a run of tensors that the device has not seen */
-    tally_real *staging;  /* a part of a vector on its way to or from the host */
+    tally_real *staging; /* a part of a vector on its way to or from the host */
+    device_nonzeros
+        nonzeros; /* open if the method has kernels, and the gradient a zero mask */
     device_result result; /* valid from finish to the next begin */
 };
 

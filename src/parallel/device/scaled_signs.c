@@ -10,6 +10,7 @@
 #include "base/scalar.h"
 #include "comm/progress.h"
 #include "kernels/bits/bits.h"
+#include "parallel/buckets/zero_mask.h"
 #include "parallel/device/device_exchange.h"
 #include "parallel/exchange/gather.h"
 
@@ -33,6 +34,7 @@ typedef struct message_list {
 typedef struct signs {
     size_t block;
     tally_real *values;
+    device_mirror vector; /* a device_tensor of all values */
     message_list
         all; /* what this rank sends; with form=sharded then the owners' answers */
     message_list own; /* what it sums, once for each sender; then its answer */
@@ -162,6 +164,12 @@ static tally_status open(device_exchange *e)
     TALLY_TRY(device_arena_allocate(&e->arena, DEVICE_MEMORY,
                                     x->layout->length * sizeof *s->values,
                                     (void *)&s->values));
+    TALLY_TRY(device_mirror_open(&s->vector, &e->arena, sizeof(device_tensor)));
+    *(device_tensor *)s->vector.here = (device_tensor){
+        {0, x->layout->length},
+        s->values, NULL, 1, DEVICE_REAL
+    };
+    TALLY_TRY(device_mirror_upload(&s->vector, 0, sizeof(device_tensor)));
     TALLY_TRY(open_list(e, &s->all, 0, owners_of(x), 1));
     return open_list(e, &s->own, peers->me, peers->me + 1, (size_t)peers->size);
 }
@@ -218,6 +226,22 @@ static tally_status decode(device_exchange *e, const message_list *list, size_t 
     return device_run(e->device, KERNEL_decode_signs, &a, to.unit - from.unit);
 }
 
+/* Precedes encode, which overwrites the values. */
+static tally_status mark_nonzeros(device_exchange *e, tally_span span)
+{
+    const signs *s = e->inner;
+    const sign_feedback_arguments a = {
+        .tensors = {s->vector.there, 1},
+        .span = span,
+        .nonzero = e->nonzeros.bits,
+        .has_zeros = e->nonzeros.flags.there
+    };
+
+    if (!a.nonzero) return TALLY_OK;
+    TALLY_TRY(device_run(e->device, KERNEL_sign_feedback, &a, device_items(span)));
+    return device_nonzeros_download_flags(&e->nonzeros, span);
+}
+
 /* ---- the messages ---- */
 
 static tally_status start(device_exchange *e, size_t first)
@@ -226,6 +250,7 @@ static tally_status start(device_exchange *e, size_t first)
     const tally_exchange *x = g->exchange;
     const signs *s = e->inner;
 
+    TALLY_TRY(mark_nonzeros(e, device_exchange_unsent(e, first)));
     TALLY_TRY(encode(e, &s->all, first, g->unsent));
     while (g->unsent > first) {
         const size_t k = --g->unsent;
@@ -360,12 +385,24 @@ static tally_status advance(device_exchange *e)
     return TALLY_OK;
 }
 
+static tally_status mask_result(device_exchange *e)
+{
+    zero_mask *z = e->gradient->zeros;
+
+    if (!z) return TALLY_OK;
+    TALLY_TRY(zero_mask_agree(z));
+    if (!z->has_frozen) return TALLY_OK;
+    e->result.mask = e->nonzeros.bits;
+    return device_nonzeros_place_mask(&e->nonzeros);
+}
+
 static tally_status finish(device_exchange *e)
 {
     const gradient_sync *g = e->gradient;
     const signs *s = e->inner;
 
     e->result = (device_result){e->device, s->values};
+    TALLY_TRY(mask_result(e));
     while (g->unfinished > 0) {
         TALLY_TRY(tally_alltoall_wait(&state_of(e)->buckets[g->unfinished - 1].up));
         TALLY_TRY(advance(e));

@@ -1,7 +1,7 @@
 /* vote.c — the vote on a device: it packs the ballot from the tensors, and expands the verdict into them.
  *
- * The host gets two bits for each weight, the sign and whether there is one, and returns one.  The device
- * holds the residual, a scale for each word, and these two planes: 4.31 bytes for each weight.
+ * The host gets two bits for each weight, the sign and whether there is one, and returns one.  Zeros add a bit
+ * each way.  The device holds the residual, a scale for each word, and three planes: 4.44 bytes for each weight.
  *
  * The 64 coordinates of a word share a scale, so they are packed together.  Where they belong to tensors
  * that arrive at different times, the earlier values wait in a copy. */
@@ -72,6 +72,8 @@ static tally_status pack(device_exchange *e, device_tensors tensors, tally_span 
     a.scale = a.scale ? device_state_slot(&e->state, VOTE_SCALE) : NULL;
     a.bits = b->bits.there;
     a.mask = b->mask.there;
+    a.nonzero = e->nonzeros.bits;
+    a.has_zeros = e->nonzeros.flags.there;
     return device_run(e->device, KERNEL_sign_feedback, &a, device_items(words));
 }
 
@@ -125,6 +127,7 @@ static tally_status start(device_exchange *e, size_t first)
 
     TALLY_TRY(device_mirror_download(&b->bits, offset, bytes));
     TALLY_TRY(device_mirror_download(&b->mask, offset, bytes));
+    TALLY_TRY(device_nonzeros_download_flags(&e->nonzeros, span));
     TALLY_TRY(device_wait(e->device));
     return gradient_sync_ready_from(e->gradient, span.first, give_ballot, b);
 }
@@ -136,6 +139,7 @@ static tally_status take_verdict(void *context, tally_span part, tally_view verd
 {
     device_exchange *e = context;
     ballots *b = e->inner;
+    const bool has_zero_mask = verdict.mask && verdict.mask == e->nonzeros.host_bits;
     uint64_t *bits = b->bits.there, *mask = verdict.mask ? b->mask.there : NULL;
     const size_t first = part.first / 64, words = b->end_word - first;
 
@@ -143,10 +147,13 @@ static tally_status take_verdict(void *context, tally_span part, tally_view verd
         e->result = (device_result){e->device, NULL, verdict.bits, verdict.mask};
         return TALLY_OK;
     }
-    e->result = (device_result){e->device, NULL, bits, mask};
+    e->result =
+        (device_result){e->device, NULL, bits, has_zero_mask ? e->nonzeros.bits : mask};
     if (first > 0 && words < MIN_UPLOAD_WORDS) return TALLY_OK;
     b->end_word = first;
-    if (mask)
+    if (has_zero_mask && first == 0)
+        TALLY_TRY(device_nonzeros_place_mask(&e->nonzeros));
+    if (mask && !has_zero_mask)
         TALLY_TRY(device_copy(e->device, DEVICE_UPLOAD, mask + first,
                               verdict.mask + first, 8 * words));
     return device_copy(e->device, DEVICE_UPLOAD, bits + first, verdict.bits + first,

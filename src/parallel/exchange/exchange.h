@@ -38,6 +38,12 @@ row_compression tally_exchange_row_compression(const tally_exchange *x);
 /* Whether the rows of a table can be sent beside the exchange of that spec. */
 bool tally_exchange_suits_rows(const char *spec);
 
+/* Whether x gives a result other than zero to coordinates that are zero on all ranks, without being told to. */
+bool exchange_fills_zeros(const tally_exchange *x);
+
+/* Whether x is a vote whose options give zeros no fixed sign. */
+bool vote_leaves_zeros_open(const tally_exchange *x);
+
 /* The voting weights of the ranks; NULL unless x is a vote. */
 const tally_sizes *tally_vote_weights(const tally_exchange *x);
 

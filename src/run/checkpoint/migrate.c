@@ -348,7 +348,8 @@ bool tally_migrate_may_lack(const char *name)
            strncmp(name, "mix.final", 9) == 0 || strcmp(name, "trainer.kernel") == 0 ||
            strcmp(name, "trainer.progress") == 0 ||
            strcmp(name, "trainer.unscaled") == 0 ||
-           strncmp(name, "trainer.outer_", 14) == 0 || strncmp(name, "passes.", 7) == 0;
+           strncmp(name, "trainer.outer_", 14) == 0 ||
+           strncmp(name, "passes.", 7) == 0 || strcmp(name, "zeros.history") == 0;
 }
 
 /* Only 0.4.0 wrote it. */
