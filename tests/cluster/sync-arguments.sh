@@ -52,6 +52,8 @@ for kind in plain git; do
 
     # A word is no path.
     copies "" "${script[@]}" --report_to tensorboard wandb --split=test logger=wandb --mode debug --exclude '*.csv'
+    copies "" "${script[@]}" --config.report_to=wandb --output_reporter wandb model.report_to=wandb --parallelism data
+    refuses 'cannot tell' "${script[@]}" --config.source=wiki
     copies "" python3 -u -m conf
     copies wandb/run/log "${script[@]}" --log-dir wandb
     for word in wiki debug; do

@@ -16,12 +16,12 @@ enum { MAX_NAME_BYTES = 80 };
 static const char of_places[] =
     "*dir_ *dirs_ *directory_ *folder_ *folders_ *path_ *paths_ *file_ *files_ *_root_";
 static const char of_words[] =
-    "_report_to_ _log_with_ *_logger_ *_loggers_ *_logging_ *_tracker_ *_trackers_ *_tracking_ "
+    "*_report_to_ *_log_with_ *_logger_ *_loggers_ *_logging_ *_tracker_ *_trackers_ *_tracking_ "
     "*_backend_ *_mode_ *_type_ *_kind_ *_format_ *_method_ *_strategy_ *_optimizer_ *_optim_ "
     "*_scheduler_ *_loss_ *_metric_ *_metrics_ *_device_ *_dtype_ *_precision_ *_level_ *_arch_ "
     "*_split_ *_stage_ *_phase_ *_task_ *_action_ *_column_ *_columns_ *_label_ *_tag_ *_tags_ "
     "*_group_ *_project_ *_project_name_ *_entity_ _name_ _run_name_ _exp*_name_ _job_name_ _experiment_ "
-    "*_exclude_ *_exclude_pattern* *_ignore_ *_ignore_pattern* *_regex_";
+    "*_by_ *_parallel_ *_parallelism_ *_exclude_ *_exclude_pattern* *_ignore_ *_ignore_pattern* *_regex_";
 static const char of_data[] =
     "*_data* *_corpus_ *_input* *_images_ *_train_ *_val_ *_valid* *_test_ *_shards_";
 static const char of_other_files[] =
@@ -66,6 +66,19 @@ static sync_meaning meaning_of_name(const char *text)
                : MEANING_UNKNOWN;
 }
 
+/* The part of an option's name that tells what this value is.  In --config.KEY that is the key, and for
+ * the name of a tracker the last word, as in --output_reporter. */
+static const char *telling_part(const char *option, const char *value)
+{
+    const bool is_tracker = word_matches(value, trackers);
+    const char *part = option + strspn(option, "-+");
+
+    if (word_matches(part, "config.* cfg.*")) part = strchr(part, '.') + 1;
+    for (const char *at = part; is_tracker && (at = strpbrk(at, "-_."));)
+        part = ++at;
+    return part;
+}
+
 static bool has_form_of_path(const char *text)
 {
     return strchr(text, '/') || word_matches(text, ". ..") ||
@@ -75,7 +88,7 @@ static bool has_form_of_path(const char *text)
 /* A later value may also be an argument without an option. */
 sync_meaning sync_meaning_of(const char *text, const char *option, bool is_first)
 {
-    const sync_meaning of_option = meaning_of_name(option);
+    const sync_meaning of_option = meaning_of_name(telling_part(option, text));
 
     if (is_first && of_option >= MEANING_PATH) return of_option;
     if (is_first && of_option == MEANING_WORD && strpbrk(text, "*?"))
