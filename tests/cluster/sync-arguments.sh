@@ -40,6 +40,9 @@ for kind in plain git; do
     for argument in data "trainSet.root=data" "./wiki/../data/" 'data/**/*.csv' 'data/{a.csv,raw}' 'data/a.csv,data/raw' 'data/*'; do
         copies "$data" "${script[@]}" "$argument"
     done
+    for argument in "--data=~/$kind/data" '{"wiki": "data/a.csv", "test": "data/raw"}' "files=['data/a.csv', 'data/raw']"; do
+        copies "$data" "${script[@]}" "$argument"
+    done
     copies "wiki/page test/page" "${script[@]}" --inputs wiki test
 
     # Or the launch is refused, until the user decides.

@@ -94,7 +94,12 @@ static tally_status add_if_path(sync_inputs *in, const char *text, size_t n,
     char path[TALLY_PATH_MOST];
 
     if (n >= sizeof path || strspn(text, "/") >= n) return TALLY_OK;
-    TALLY_TRY(tally_path(path, "%.*s", (int)n, text));
+    /* The shell leaves the tilde of --data=~/x to the program. */
+    const bool is_in_home =
+        n > strlen("~/") && word_matches(text, "~/*") && getenv("HOME");
+
+    TALLY_TRY(tally_path(path, "%s%.*s", is_in_home ? getenv("HOME") : "",
+                         (int)n - is_in_home, text + is_in_home));
     if (word_matches(path, "/tmp /tmp/ /proc/* /sys/*") || path_is_device(path))
         return TALLY_OK;
     const sync_meaning meaning = sync_meaning_of(path, o->name, o->is_first);
@@ -103,9 +108,9 @@ static tally_status add_if_path(sync_inputs *in, const char *text, size_t n,
     TALLY_TRY(add_run_of_checkpoint(in, path));
     if (disk_has_type(path, S_IFREG) || disk_has_type(path, S_IFDIR))
         return sync_named_add(in, path, meaning);
-    return word_matches(path, "*[*?]*.* *?/*[*?]* *?/*[[]*] *?/*[[]*]*.* *{*,*}*")
-               ? add_pattern(in, path)
-               : sync_absent_add(in, path);
+    if (word_matches(path, "*[*?]*.* *?/*[*?]* *?/*[[]*] *?/*[[]*]*.* *{*,*}*"))
+        return add_pattern(in, path);
+    return is_in_home ? TALLY_OK : sync_absent_add(in, path);
 }
 
 /* The key that ends at this "=". */
@@ -120,12 +125,27 @@ static owner key_before(const char *text, const char *equals)
     return key;
 }
 
+/* The strings of a list or an object, as in JSON.  Without a slash, one may be any key or value. */
+static tally_status add_quoted(sync_inputs *in, const char *text, const owner *o)
+{
+    if (!text_matches(text, "^([^ =]*=)?[[{]")) return TALLY_OK;
+    for (const char *end;
+         (text = strpbrk(text, "\"'")) && (end = strchr(text + 1, *text));
+         text = end + 1) {
+        const size_t n = (size_t)(end - ++text);
+
+        if (memchr(text, '/', n)) TALLY_TRY(add_if_path(in, text, n, o));
+    }
+    return TALLY_OK;
+}
+
 static tally_status add_text(sync_inputs *in, const char *text, owner o)
 {
     const bool is_list = !strpbrk(text, "= {") && strchr(text, ',') && *text != '/' &&
                          !tally_file_exists(text);
 
     TALLY_TRY(add_if_path(in, text, strlen(text), &o));
+    TALLY_TRY(add_quoted(in, text, &o));
     if (is_list) TALLY_TRY(add_if_path(in, text, strcspn(text, ","), &o));
     for (const char *at = strchr(text, is_list ? ',' : '='); at;
          at = strpbrk(at, "=,[|")) {
