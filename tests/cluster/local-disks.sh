@@ -168,7 +168,32 @@ going_back() {
     run=$run.new result 1
 }
 
-for history in gap early_metrics branches lost_shard going_back; do compare $history; done
+# Hosts 2 and 3 repeat the steps after 40, of which host 1 has the metrics and a damaged checkpoint.
+repeated_steps() {
+    begin "1 2" --keep 20 --steps 60
+    on 1 "rm '$run/checkpoints/step-000000000060/manifest.json'"
+    on 2 "rm -r '$run/checkpoints/step-000000000060' && rm -f '$run/metrics.jsonl'"
+    continues "2 3" 40 100 --lr 0.0001
+    continues "1 2" 100 120
+    [[ $(saved_steps 1) == "$(seq 20 20 120)" ]] || fail "$kind: the merged metrics have the steps $(saved_steps 1)"
+    result 1
+}
+
+for history in gap early_metrics repeated_steps branches lost_shard going_back; do compare $history; done
+
+# ---- an elastic job waits for the shard of an ordinary one, although its own older checkpoint is complete ----
+
+kind=elastic run=$work/disk/mixed
+begin "1 2" --zero --optimizer adam --keep 20
+kind=ordinary
+continues "1 2" 40 80
+cluster exec 1 "$TALLY" launch --elastic --remote-shell false --host 10.77.0.1,10.77.0.2 \
+    train --resume "$run" --steps 100 2>err >out </dev/null &
+job=$!
+await grep -q "waiting up to\|resumed from" err
+kill "$job"
+wait "$job"
+grep -q "waiting up to" err && (($(newest 1) == 80)) || fail "an elastic job has not waited: $(<err)"
 
 # ---- with more hosts than ranks, an elastic job takes those that have the checkpoint ----
 

@@ -26,11 +26,6 @@ static uint64_t max_step_of(const resume_request *q)
     return q->step ? q->step : UINT64_MAX;
 }
 
-bool choice_expects_incomplete(const resume_request *request)
-{
-    return request->supervisor.saved || request->supervisor.has_trained;
-}
-
 /* ---- what the disks hold ---- */
 
 static tally_status read_disk(const resume_request *q, inventory *own,
@@ -44,6 +39,7 @@ static tally_status read_disk(const resume_request *q, inventory *own,
     state->jobs = (description != NULL) +
                   json_array_size(json_object_get(description, TALLY_RESUMES_KEY));
     state->rewinds = rewind_count(json_object_get(description, REWIND_KEY));
+    state->last_job = lineage_start(description);
     state->keep = tally_description_count(description, "keep");
     state->newest_step = own->newest_step;
     state->unreadable_step = own->unreadable_step;
@@ -88,17 +84,27 @@ static tally_status read_disks(resume_choice *c)
 
 /* ---- the choice ---- */
 
+/* The supervisor's history is outdated if an ordinary job has continued the run since. */
+bool choice_expects_incomplete(const resume_choice *c)
+{
+    const supervision *s = &c->request->supervisor;
+    const checkpoint_origin newest = find_newest(c)->newest;
+
+    return s->has_trained ||
+           (s->saved && (newest.step == s->saved || lineage_is_elastic(newest.job)));
+}
+
 static tally_status find_checkpoint(resume_choice *c)
 {
     const resume_request *q = c->request;
     const supervision *s = &q->supervisor;
     search_terms whole = {.max_step = UINT64_MAX};
 
-    if (!choice_expects_incomplete(q))
+    if (!choice_expects_incomplete(c))
         whole.min_step = find_newest(c)->newest.step;
     else if (!s->awaits_host)
         whole.min_step = s->saved;
-    if (s->awaits_host || choice_expects_incomplete(q))
+    if (s->awaits_host || choice_expects_incomplete(c))
         TALLY_TRY(search_find(&c->search, whole, &c->checkpoint));
     if (c->checkpoint.id || s->awaits_host) return TALLY_OK;
     return search_find(
@@ -195,8 +201,8 @@ static bool lacks_checkpoint(const resume_choice *c)
     bool differs = false;
 
     if (c->checkpoint.id) return false;
-    if (choice_expects_incomplete(c->request)) return s->saved > 0;
-    if (s->launch) return c->states[find_furthest(c)].newest_step > 0;
+    if (choice_expects_incomplete(c)) return s->saved > 0;
+    if (s->launch) return s->saved || c->states[find_furthest(c)].newest_step > 0;
     for (int disk = 1; disk < c->search.disks->count; disk++)
         differs |= c->states[disk].newest.id != c->states[0].newest.id;
     return differs;

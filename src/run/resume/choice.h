@@ -19,6 +19,7 @@ typedef struct resume_request {
 typedef struct disk_state {
     uint64_t jobs; /* that its description has seen; 0: it has none */
     uint64_t rewinds, keep;
+    job_start last_job; /* the one that has written its description */
     bool has_manifest;
     checkpoint_origin newest; /* of those with an intact manifest */
     uint64_t newest_step;     /* of all */
@@ -42,8 +43,8 @@ tally_status choice_make(resume_choice *c);
 tally_status choice_refuse_empty(tally_comm *c, const resume_request *request);
 
 /* Whether the run may have later checkpoints than the chosen one without being damaged: an elastic job
- * saves more often than it copies. */
-bool choice_expects_incomplete(const resume_request *request);
+ * has continued it last, and saves more often than it copies.  Local. */
+bool choice_expects_incomplete(const resume_choice *c);
 
 /* Warns of such a checkpoint, unless this job has written it.  Local. */
 void choice_report_skipped(const resume_choice *c);

@@ -22,6 +22,7 @@
 #include "comm/collective/reduce.h"
 #include "comm/comm.h"
 #include "comm/monitor/watch.h"
+#include "run/checkpoint/description.h"
 #include "run/checkpoint/retention/retention.h"
 #include "run/checkpoint/rewind/location.h"
 #include "run/metrics/metrics.h"
@@ -77,6 +78,36 @@ static tally_status set_aside_later(const resume_choice *c)
                                 : TALLY_OK;
 }
 
+/* On the source of the manifest: the last step of each disk's history that the run has continued. */
+static tally_status find_shared_steps(const resume_choice *c, uint64_t *steps)
+{
+    json_auto_t *description = NULL;
+
+    TALLY_TRY(tally_description_find(&description, c->request->folder));
+    for (int disk = 0; disk < c->search.disks->count; disk++)
+        steps[disk] = lineage_shared_steps(description, c->states[disk].last_job);
+    return TALLY_OK;
+}
+
+/* Drops the lines of steps that a job without this disk has repeated, as a resume on it would have. */
+static tally_status drop_repeated_metrics(const keeper *k)
+{
+    const resume_choice *c = &k->choice;
+    tally_comm *keepers = k->disks.keepers;
+    TALLY_SCOPED uint64_t *steps = NULL;
+    uint64_t last = 0;
+
+    TALLY_TRY(tally_agree(keepers, inventory_metrics_step(k->disks.path, &last)));
+    TALLY_TRY(tally_gather_new(keepers, &last, sizeof last, &steps));
+    TALLY_TRY(tally_agree(
+        keepers, keepers->rank == c->source ? find_shared_steps(c, steps) : TALLY_OK));
+    TALLY_TRY(comm_broadcast(keepers, c->source, steps,
+                             (size_t)keepers->size * sizeof *steps));
+    const uint64_t shared = steps[keepers->rank];
+
+    return last > shared ? tally_metrics_truncate(k->disks.path, shared) : TALLY_OK;
+}
+
 /* They are abandoned if the run has gone back without this disk, or has set its branch aside. */
 static tally_status measure_metrics(const keeper *k, metrics_extent *extent)
 {
@@ -102,6 +133,7 @@ static tally_status copy_checkpoint(keeper *k)
     TALLY_SCOPED metrics_extent *extents = NULL;
     metrics_extent own = {0};
 
+    if (!c->request->step) TALLY_TRY(drop_repeated_metrics(k));
     TALLY_TRY(tally_agree(k->disks.keepers, measure_metrics(k, &own)));
     TALLY_TRY(tally_gather_new(k->disks.keepers, &own, sizeof own, &extents));
     TALLY_TRY(distribute_checkpoint(&c->search, c->checkpoint, DISTRIBUTE_FOR_LOADING,
@@ -134,7 +166,7 @@ static tally_status update_disk(keeper *k)
     TALLY_TRY(choice_make(c));
     if (c->checkpoint.id && !q->step)
         TALLY_TRY(branches_set_aside(c, &k->has_other_branch));
-    if (choice_expects_incomplete(q)) TALLY_TRY(set_aside_later(c));
+    if (choice_expects_incomplete(c)) TALLY_TRY(set_aside_later(c));
     if (k->disks.count == 1) return TALLY_OK;
     if (c->checkpoint.id) {
         TALLY_TRY(copy_checkpoint(k));
@@ -254,8 +286,8 @@ tally_status reconcile_disks(tally_comm *c, const char *resume, const char *out,
                                    .supervisor =
                                        is_dry ? (supervision){0} : supervision_find()};
 
-    /* An elastic job that has trained has gone back already. */
-    if (forks || !*name || choice_expects_incomplete(&newest)) {
+    /* An elastic job that knows of a checkpoint has gone back already. */
+    if (forks || !*name || newest.supervisor.saved) {
         TALLY_TRY(reconcile(c, &newest));
         if (!forks) return TALLY_OK;
         TALLY_TRY(has_checkpoint(c, out, &has_begun));

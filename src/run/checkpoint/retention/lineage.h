@@ -19,6 +19,10 @@ typedef struct checkpoint_origin {
     uint64_t step;
 } checkpoint_origin;
 
+/* The identifier of the job of this process: the number of its elastic launch, or else a random one. */
+uint64_t lineage_new_job(uint64_t random);
+bool lineage_is_elastic(uint64_t job);
+
 checkpoint_origin lineage_origin(const tally_manifest *m);
 
 /* The element of "resumes" for a job that has loaded the checkpoint.  The caller owns it. */
@@ -26,5 +30,15 @@ json_t *lineage_entry(checkpoint_origin loaded);
 
 /* Whether the job with this description has written the checkpoint, or descends from it. */
 bool lineage_includes(const json_t *description, checkpoint_origin checkpoint);
+
+typedef struct job_start {
+    uint64_t job;  /* 0: not known */
+    uint64_t step; /* from which it has resumed; UINT64_MAX: not known */
+} job_start;
+
+job_start lineage_start(const json_t *description);
+
+/* The last step of the other job's history that the one with this description shares; UINT64_MAX: all. */
+uint64_t lineage_shared_steps(const json_t *description, job_start other);
 
 #endif
