@@ -7,7 +7,7 @@
 
 #include "run/checkpoint/arrays.h"
 
-enum { TALLY_STATE_MAX_PARTS = 6, TALLY_STATE_MAX_KEYS = 6 };
+enum { TALLY_STATE_MAX_PARTS = 7, TALLY_STATE_MAX_KEYS = 6 };
 
 /* Everything is borrowed. */
 typedef struct tally_program_state {

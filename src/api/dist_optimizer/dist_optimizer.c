@@ -290,6 +290,7 @@ void tally_dist_optimizer_close(tally_dist_optimizer *o)
     tally_comm_close(o->split);
     tally_settings_close(&o->request);
     tally_state_close(&o->updates);
+    zero_mask_close(&o->zeros);
     tally_objective_close(&o->objective);
     free(o);
 }

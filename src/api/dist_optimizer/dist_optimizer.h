@@ -11,6 +11,7 @@
 #include "tally/run.h"
 
 #include "api/dist_optimizer/coroutine.h"
+#include "parallel/buckets/zero_mask.h"
 #include "plan/cost/choice.h"
 #include "plan/request/settings.h"
 #include "run/config/config.h"
@@ -43,6 +44,7 @@ struct tally_dist_optimizer {
     tally_comm *comm;          /* borrowed */
     tally_comm *split;         /* owned: the run's, if comm has a watchdog already */
     coroutine trainer;
+    zero_mask zeros;       /* of synchronous steps */
     tally_gather arrivals; /* of the ranks at finish */
     bool finishing;
     bool was_local; /* the last step got no weights to check */

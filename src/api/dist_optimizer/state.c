@@ -40,10 +40,11 @@ static void describe(tally_dist_optimizer *o, tally_program_state *state)
                   {"aggregate", &run->exchange.aggregator.state},
                   {"mix", &run->mix.state},
                   {"outer", &run->mix.outer.state},
-                  {PLUGIN_PART, plugin_state_of(&run->exchange)}      },
-        .part_count = 6,
+                  {PLUGIN_PART, plugin_state_of(&run->exchange)},
+                  {ZERO_MASK_PART, &o->zeros.state}                   },
+        .part_count = 7,
         .metadata = { "format", "tally optimizer 1", "tensors", state->layout, "ranks",
-                  state->ranks, "mix", run->options->mix, "exchange",
+                  state->ranks,                "mix", run->options->mix, "exchange",
                   run->options->exchange, "codec", run->options->codec}
     };
     if (o->servers_optimize) {
@@ -111,6 +112,17 @@ static tally_status keep_stored_groups(tally_dist_optimizer *o, const void *byte
     return tally_agree(o->comm, run_regroup(&o->run, groups));
 }
 
+static tally_status complete_zeros(tally_dist_optimizer *o, const void *bytes,
+                                   size_t size)
+{
+    TALLY_SCOPED_SAFETENSORS file = {0};
+
+    TALLY_TRY(tally_safetensors_parse(&file, what, bytes, size));
+    if (!tally_safetensors_find(&file, ZERO_MASK_ARRAY))
+        zero_mask_assume_gradients(&o->zeros);
+    return TALLY_OK;
+}
+
 tally_status tally_dist_optimizer_restore(tally_dist_optimizer *o, const void *bytes,
                                           size_t size)
 {
@@ -123,6 +135,7 @@ tally_status tally_dist_optimizer_restore(tally_dist_optimizer *o, const void *b
     TALLY_TRY(keep_stored_groups(o, bytes, size));
     describe(o, &state);
     TALLY_TRY(tally_program_state_restore(&state, o->comm, bytes, size, &step));
+    TALLY_TRY(complete_zeros(o, bytes, size));
     if (o->driver == &dist_synchronous) o->run.step = step;
     if (!o->servers_optimize) return TALLY_OK;
     o->program.restored_updates =

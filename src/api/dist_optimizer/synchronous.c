@@ -61,7 +61,8 @@ static tally_status open(tally_dist_optimizer *o)
     run_settings(&o->run)->resolved->census = 0; /* gradient checks every value */
     o->ops.gradient = gradient;
     o->run.after_step = after_step;
-    return TALLY_OK;
+    if (o->run.mix.ops->mix) return TALLY_OK;
+    return tally_agree(o->run.comm, zero_mask_open(&o->zeros, &o->run.exchange));
 }
 
 /* Differences of rounding, from the program's own changes of w, are removed. */
@@ -84,6 +85,7 @@ static tally_status step(tally_dist_optimizer *o, tally_real *w)
         o->run.learner->w = w;
     else
         memcpy(o->run.w, w, dist_vector_bytes(o));
+    o->run.learner->zeros = o->zeros.exchange ? &o->zeros : NULL;
     o->run.schedule.rate = o->lr;
     const tally_status status = coroutine_resume(&o->trainer);
 

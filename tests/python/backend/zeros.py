@@ -101,6 +101,20 @@ def test_the_exchange_of_numpy():
         exchange.close()
 
 
+def test_signum():
+    expect_zeros_stay(model := Net(100), model, tally.torch.Signum(model.parameters(), 0.01), "Signum")
+
+
+def test_the_optimizer_of_numpy():
+    for options in {"strategy": "vote"}, {"strategy": "powersgd", "optimizer": "sgd"}:
+        optimizer = tally.DistOptimizer({"w": np.zeros((40, 30), np.float32)}, **options)
+        for gradient in masked_gradients():
+            before = optimizer.params["w"].copy()
+            optimizer.step({"w": gradient}, lr=0.1)
+            assert np.array_equal(optimizer.params["w"] != before, gradient != 0), options
+        optimizer.finish()
+
+
 for name, case in list(globals().items()):
     if name.startswith("test_"):
         case()

@@ -59,6 +59,7 @@ struct tally_learner {
     learner_zero *zero;   /* owned; NULL: the optimizer's state is not sharded */
     struct host_weights *host; /* owned; NULL: no other process updates w */
     tally_layout dense;        /* owned, if it updates rows: the other tensors */
+    struct zero_mask *zeros;   /* borrowed, for synchronous steps; may be NULL */
     split_clip split_clip;
     /* The sums of squares of the last `measured` blocks of an arriving gradient. */
     double squares[TALLY_SUM_BLOCKS_MOST];

@@ -317,7 +317,8 @@ static void borrow(train_loop *l, tally_run *run, train_speed speed)
     l->sync = (gradient_sync){.exchange = &run->exchange,
                               .produce = propose,
                               .context = l,
-                              .timer = &l->timing.comm};
+                              .timer = &l->timing.comm,
+                              .zeros = run->learner->zeros};
     if (l->learner->zero) l->learner->zero->timer = &l->timing.comm;
     l->syncs_per_step = 1;
     l->flops = speed.flops;
