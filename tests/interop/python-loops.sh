@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Generated training loops give torchrun's weights under the runner's all-reduce, and nearly its loss under the vote and PowerSGD.
+# Generated training loops give torchrun's weights under the runner's all-reduce, and nearly its loss otherwise, also under the wrapper.
 # tests/python/loops/compare.py says how to repeat one, also with fewer habits.
 # shellcheck source=tests/program/lib.sh
 . "$(dirname "$0")/../program/lib.sh"

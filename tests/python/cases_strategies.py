@@ -68,6 +68,82 @@ def test_local_steps_are_those_of_the_optimizer_and_do_not_hide_divergence():
             optimizer.close()
 
 
+ROUNDS = {
+    "diloco": lambda optimizer, m: tally.DistributedOptimizer(optimizer, m, strategy="diloco"),
+    "sparseloco": lambda optimizer, m: tally.DistributedOptimizer(optimizer, m, strategy="sparseloco"),
+    "delayed": lambda optimizer, m: tally.DiLoCo(optimizer, m, 4, delay=1),
+    "gossip": lambda optimizer, m: tally.Gossip(optimizer, m, "ring", method="choco", codec="topk:k=0.2"),
+}
+
+
+def test_loaded_weights_are_no_update():
+    for name, wrap in ROUNDS.items():
+        for steps in 1, 40:
+            model = net()
+            train(model, optimizer := wrap(sgd(model, lr=.05), model), range(11))
+            model.load_state_dict(net(5).state_dict())
+            optimizer.param_groups[0]["lr"] = 0
+            train(model, optimizer, range(steps))
+            expect_close(weights(model), weights(net(5)))
+            optimizer.close()
+            expect_close(weights(model), weights(net(5)))
+            expect_replicas(model)
+
+
+def test_edits_of_different_weights_are_averaged():
+    for wrap in ROUNDS.values():
+        for steps in 0, 4:  # the second ends a round of diloco
+            model = net()
+            train(model, optimizer := wrap(sgd(model, lr=.05), model), range(11))
+            model[0].weight.data.fill_(RANK)
+            optimizer.param_groups[0]["lr"] = 0
+            train(model, optimizer, range(steps))
+            optimizer.close()
+            expect_close(model[0].weight, (SIZE - 1) / 2)
+            expect_replicas(model)
+
+
+def test_master_copies_follow_the_weights():
+    class WithMasters(torch.optim.Optimizer):
+        def __init__(self, parameters):
+            super().__init__(parameters, {"lr": .1})
+
+        def step(self):
+            for p in self.param_groups[0]["params"]:
+                p.data.copy_(self.state[p].setdefault("master", p.data.clone()).sub_(p.grad, alpha=.1))
+
+    for name in "diloco", "delayed", "gossip":
+        results = []
+        for create in WithMasters, lambda parameters: torch.optim.SGD(parameters, .1):
+            model = net()
+            train(model, optimizer := ROUNDS[name](create(model.parameters()), model), range(13))
+            optimizer.close()
+            results.append(weights(model))
+        expect_close(*results, 1e-5)
+
+
+def test_changed_frozen_weights_are_merged():
+    for wrap in ROUNDS.values():
+        model = net()
+        model.teacher = nn.Parameter(torch.zeros_like(model[0].weight), requires_grad=False)
+        train(model, optimizer := wrap(sgd(model, lr=.05), model), range(8), lambda _: model.teacher.data.lerp_(model[0].weight.data, .5))
+        optimizer.close()
+        expect_replicas(model)
+
+
+def test_growing_rounds_resume_exactly():
+    for name in "diloco", "sparseloco":
+        model, resumed = net(), net(1)
+        train(model, optimizer := ROUNDS[name](sgd(model, lr=.02), model), range(128))
+        saved = copy.deepcopy(optimizer.state_dict())
+        (other := ROUNDS[name](sgd(resumed), resumed)).load_state_dict(saved)
+        for pair in (model, optimizer), (resumed, other):
+            train(*pair, range(15))
+            pair[1].close()
+        assert torch.equal(weights(model), weights(resumed)), name
+        assert saved["tally"]["assumed"] < other.state_dict()["tally"]["assumed"]
+
+
 def test_logging_does_not_change_local_steps():
     results = []
     for log_every in None, 1, 3:

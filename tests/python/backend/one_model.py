@@ -4,11 +4,13 @@ It runs under --strategy diloco --checks strict, with groups of any size.  Each 
 start at 0 and whose best value is 1.  The last case ends the job with an error.
 """
 
+import concurrent.futures
 import contextlib
 import copy
 import datetime
 import gc
 import io
+import itertools
 import os
 import sys
 import time
@@ -26,9 +28,12 @@ from torch.distributed.device_mesh import init_device_mesh
 from torch.distributed.fsdp import DataParallelMeshDims, fully_shard
 from torch.distributed.tensor import DTensor, Shard, distribute_module
 from torch.nn.parallel import DistributedDataParallel as DDP
+from torch.nn.utils import prune
+from torch.utils.checkpoint import checkpoint
 
 from tally import TallyError
 from tally.torch import _staging
+from tally.torch._rounds import _length
 from tally.torch._runner import _invariants, _pauses, _replicas
 from tally.torch._runner._invariants import Checks
 from tally.torch._runner._merge_reports import MergeReports
@@ -185,6 +190,60 @@ def test_loaded_weights_are_no_update() -> None:
     assert not weights(model.eval()).any() and torch.equal(weights(train(model, 13)), expected)
 
 
+def test_edits_are_no_update() -> None:
+    """Without a gradient, the edited weights stay."""
+    for flags, create, steps in itertools.product(STRATEGIES, (ddp, fsdp), (11, 13)):
+        use(flags)
+        model = train(create(), steps)
+        for p in model.parameters():
+            p.detach().fill_(0.25)
+        train(model, 25, torch.optim.SGD(model.parameters(), 0).step)
+        assert (weights(model) == 0.25).all() and (weights(model.eval()) == 0.25).all(), (flags, create, steps)
+
+
+def test_all_groups_prune_the_same_weights() -> None:
+    use(STRATEGIES[0])
+    model = train(ddp(), 3)
+    prune.l1_unstructured(model.module, "a", 0.5)
+    assert is_common(model.module.a_mask)
+
+
+def test_a_change_after_every_step_is_part_of_it() -> None:
+    for flags in STRATEGIES:
+        use(flags)
+        model = ddp()
+        optimizer = sgd(model.parameters())
+        train(model, 63, lambda: (optimizer.step(), model.module.a.data.clamp_(0, 0.01)))
+        assert _replicas.find(model.parameters())[0].rounds.steps > 20  # only the first changes were edits
+        expect_merged(model.eval())
+        assert model.module.a.max() <= 0.01
+
+
+def test_changed_frozen_weights_are_merged() -> None:
+    for flags, create in itertools.product(STRATEGIES, (ddp, fsdp)):
+        use(flags)
+        model = create()
+        frozen, adapter = model.parameters()
+        frozen.requires_grad_(False)
+        train(model if create is fsdp else (model := DDP(model.module)), 8)
+        with torch.no_grad():
+            frozen += adapter
+            adapter.zero_()
+        expect_merged(train(model, 8).eval())
+
+
+def test_all_ranks_evaluate_a_moving_average_and_restore_their_weights() -> None:
+    use(STRATEGIES[0])
+    model = train(ddp(), 8)
+    own = model.module.a.detach().clone()
+    model.module.a.data.mul_(0.5)
+    was_common = is_common(weights(model.eval()))
+    model.module.a.data.copy_(own)
+    model.state_dict()
+    assert was_common
+    expect_merged(model)
+
+
 def test_rounds_are_freed_with_the_model() -> None:
     for create in ddp, fsdp:
         use(STRATEGIES[1])
@@ -278,6 +337,29 @@ def test_no_merge_without_the_others() -> None:
     expect_merged(model.eval())
 
 
+def test_rank_0_alone_saves_the_weights_of_the_last_round() -> None:
+    use(STRATEGIES[0])
+    model = train(ddp(), 10)
+    common = weights(model)
+    train(model, 3)
+    if RANK == 0:
+        assert torch.equal(torch.stack(list(model.state_dict().values())), common)
+    assert torch.equal(weights(train(model, 4)), weights(train(ddp(), 17)))
+
+
+def test_a_backward_pass_in_another_thread_repeats_the_forward_pass() -> None:
+    use(STRATEGIES[0])
+    model = fully_shard(nn.Sequential(fsdp()), mesh=MESH)
+    model.forward = lambda x: checkpoint(model[0], x.clone().requires_grad_(), use_reentrant=True)
+    optimizer = sgd(model.parameters())
+    with concurrent.futures.ThreadPoolExecutor(1) as thread:
+        for _ in range(8):
+            thread.submit((model(X) - 1).square().mean().backward).result()
+            optimizer.step()
+            model.zero_grad()
+    expect_merged(model.eval())
+
+
 def test_a_moving_average_gets_no_merge_in_each_step() -> None:
     use(STRATEGIES[0])
     model = ddp()
@@ -350,9 +432,11 @@ def test_a_pending_backward_pass_of_a_waiting_rank() -> None:
 def test_skipped_and_frequent_merges_are_reported() -> None:
     use(STRATEGIES[0])
     model = train(ddp(), 4)
-    model.module.a.data.clamp_(0, 0.01)
+    model.module.a.data.clamp_(0, 0.01 if GROUP == 0 else 1)
+    before = weights(model)
     with says("the program has changed the weights"):
         model.state_dict()
+    assert torch.equal(weights(model), before)
     with says(f"rank {SIZE - 1} evaluates or saves while", SIZE - 1):
         train(model, 3)
         if RANK == SIZE - 1:
@@ -371,18 +455,33 @@ def test_the_length_of_the_run() -> None:
             use(flags)
             with mock.patch.object(RUNNER._local, "length", length):
                 expect_merged(train(ddp(), length))
-    assert Strategy({"strategy": "sparseloco"}).for_run(90).resolved["codec.k"] == "0.05"
-    assert RUNNER.strategy.for_run(90).resolved["mix.last"] == "flush"
+    assert RUNNER.strategy.derive(90)["codec.k"] == "0.05" and RUNNER.strategy.resolved["mix.last"] == "flush"
     use("--strategy diloco --aggregate median")
-    assert RUNNER.strategy.for_run(90).resolved["mix.last"] == "outer"
+    assert Strategy(RUNNER.strategy.options, RUNNER.strategy.derive(90)).resolved["mix.last"] == "outer"
 
 
-def test_a_run_of_unknown_length_begins_denser() -> None:
-    use("--strategy sparseloco")
-    model = ddp()
-    for density in "0.05", "0.0144":
-        assert _replicas.find(train(model, 100).parameters())[0].rounds.strategy.resolved["codec.k"] == density
-    expect_merged(model.eval())
+def strategy_of(model: Any) -> Any:
+    return _replicas.find(model.parameters())[0].rounds.strategy
+
+
+def test_the_rounds_of_a_run_of_unknown_length_grow() -> None:
+    for flags, key, values in ("--strategy sparseloco", "codec.k", ("0.05", "0.0144")), ("--strategy diloco", "mix.every", ("15", "30")):
+        use(flags)
+        model = ddp()
+        for value in values:
+            with mock.patch.object(_length, "_GROWTH", 64):
+                assert strategy_of(train(model, 80)).resolved[key] == value, flags
+        expect_merged(model.eval())
+
+
+def test_a_scheduler_shows_the_length() -> None:
+    use("--strategy diloco")
+    for length, every in (750, 25), (5000, 30):
+        model = ddp()
+        optimizer = sgd(model.parameters())
+        schedule = torch.optim.lr_scheduler.CosineAnnealingLR(optimizer, length)
+        assert strategy_of(train(model, 6, optimizer.step)).every == every and schedule
+        expect_merged(model.eval())
 
 
 def test_all_ranks_evaluate_with_the_same_statistics() -> None:
@@ -444,6 +543,15 @@ def test_each_shard_waits_for_the_stream_that_wrote_it() -> None:
     assert all(stream.record_event.return_value.wait.called for stream in streams)
 
 
+def test_an_offloaded_gradient_is_awaited() -> None:
+    """The device that has computed it may still be copying it to the host."""
+    use("--strategy allreduce")
+    loss = fsdp()(X).sum()
+    with mock.patch.object(_staging, "mark_written", wraps=_staging.mark_written) as mark:
+        loss.backward()
+    assert [call.args[1] for call in mark.call_args_list] == 2 * [torch.device(MESH.device_type)]
+
+
 def test_delayed_gradients_are_exchanged() -> None:
     use("--strategy allreduce")
     module = Sum()
@@ -503,11 +611,15 @@ def test_violations_name_their_cause() -> None:
     with mock.patch.object(_invariants, "is_capturing", lambda: True):
         refuses("CUDA graph", lambda: train(ddp(), 1))
     model = ddp()
-    refuses("not by a torch.optim", lambda: train(model, 300, lambda: model.module.a.data.sub_(model.module.a.grad, alpha=0.1)))
-    for flags in STRATEGIES:
-        use(flags)
-        model = ddp()
-        refuses("overwrites the merged values of", lambda: train(model, 60, OwnWeights(model.parameters(), (32,)).step))
+    with mock.patch.object(RUNNER._models.checks, "mode", "on"):
+        refuses("not by a torch.optim", lambda: train(model, 10, lambda: model.module.a.data.sub_(model.module.a.grad, alpha=0.1)))
+        for flags in STRATEGIES:
+            use(flags)
+            model = ddp()
+            refuses("overwrites the merged values of", lambda: train(model, 60, OwnWeights(model.parameters(), (32,)).step))
+        use("--strategy vote")
+        with torch._dynamo.config.patch(optimize_ddp="python_reducer"):
+            refuses("python_reducer", ddp)
 
 
 for name, case in list(globals().items()):

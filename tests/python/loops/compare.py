@@ -1,4 +1,4 @@
-"""Runs generated training loops under torchrun on gloo and under Tally's runner, on two ranks, and compares the results.
+"""Runs generated training loops under torchrun on gloo and under Tally's runner and wrapper, on two ranks, and compares the results.
 
     compare.py 0-199                            these seeds
     compare.py --strategies vote 17             one loop alone
@@ -6,9 +6,10 @@
 
 Under allreduce, every result must equal torchrun's bit for bit, since a sum of two numbers does not depend on their order.
 
-Under vote and powersgd, the ranks must hold one model, whose held-out loss is at most MARGIN times torchrun's.  Noise in the
+Otherwise the ranks must hold one model, whose held-out loss is at most MARGIN times torchrun's.  Noise in the
 targets gives that loss a floor of 0.1, so the ratio is stable.  A constant predictor has a loss of 1, and torchrun must reach
 LEARNED.  The margin thus forgives at most a sixth of what torchrun has learned, and one untrained task of three exceeds it.
+Under local steps, pruned weights must also stay zero.
 """
 
 import argparse
@@ -25,6 +26,7 @@ import tempfile
 from habits import spelled_out
 
 MARGIN, LEARNED, RANKS = 1.5, 0.25, 2
+STRATEGIES = "allreduce,vote,powersgd,diloco,sparseloco,wrapper-diloco,wrapper-sparseloco"
 LOOPS_PER_JOB = 20  # the tests give mpirun a time limit
 HERE = pathlib.Path(__file__).parent
 
@@ -34,10 +36,10 @@ def command(folder, cases):
     program = [HERE / "train.py", folder, *names]
     if strategies[0] == "torchrun":
         return [sys.executable, "-m", "torch.distributed.run", "--standalone", "--nproc-per-node", str(RANKS), *program]
-    if len(set(strategies)) > 1:
+    if len(set(strategies)) > 1 or strategies[0].startswith("wrapper-"):
         program = [HERE / "switch_strategies.py", folder, *itertools.chain(*cases)]
     return [*shlex.split(os.environ.get("MPIEXEC", "mpirun --oversubscribe --bind-to none")), "-n", str(RANKS),
-            sys.executable, "-m", "tally.torch", "--strategy", strategies[0], "--group-size", "1", *program]
+            sys.executable, "-m", "tally.torch", "--strategy", strategies[0].removeprefix("wrapper-"), "--group-size", "1", *program]
 
 
 def run(strategies, names):
@@ -83,7 +85,9 @@ def fault(strategy, ranks, reference):
     if len({rank["weights"] for rank in ranks}) > 1:
         return "the ranks have different weights"
     if ranks[0]["weights"] == reference[0]["weights"]:
-        return "the gradients were not compressed"
+        return "the strategy had no effect"
+    if strategy.endswith("loco") and ranks[0]["zeros"] < reference[0]["zeros"]:
+        return f"{reference[0]['zeros'] - ranks[0]['zeros']} pruned weights are back"
     return None if loss(ranks) <= MARGIN * loss(reference) else losses
 
 
@@ -109,7 +113,7 @@ def expand(word):
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("loops", nargs="+")
-    parser.add_argument("--strategies", default="allreduce,vote,powersgd")
+    parser.add_argument("--strategies", default=STRATEGIES)
     parser.add_argument("--cache", type=pathlib.Path, help="a file that keeps torchrun's results; delete it if train.py changes")
     arguments = parser.parse_args()
     names = list(dict.fromkeys(spelled_out(name) for word in arguments.loops for name in expand(word)))

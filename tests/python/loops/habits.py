@@ -30,6 +30,11 @@ HABITS = {
     "ema": (0.25, ["module", "wrapper", "averaged_model"]),
     "log": (0.4, ["all_reduce", "async", "gather"]),
     "stop_early": (0.15, ["yes"]),
+    "edit": (0.35, ["reset", "prune", "shrink"]),
+    "constraint": (0.25, ["clamp", "max_norm"]),
+    "masters": (0.25, ["yes"]),
+    "changes_frozen": (0.25, ["relora", "teacher"]),
+    "thread": (0.5, ["yes"]),
 }
 
 
@@ -53,6 +58,8 @@ def habits_of(name):
         habits.setdefault("clip", "norm")
     if habits.get("schedule") == "plateau" or "stop_early" in habits:
         habits.setdefault("validate", "rank_0")
+    if habits.get("edit") == "reset":  # it needs the remaining steps
+        habits.pop("stop_early", None)
     if "load" in habits:
         habits.setdefault("save", "rank_0")
     if "validate" not in habits:

@@ -4,6 +4,7 @@ The problem is a regression with three tasks, whose targets have a variance of 1
 After each loop, each rank appends its loss and the hashes of its state to FOLDER/RANK.jsonl.
 """
 
+import concurrent.futures
 import contextlib
 import copy
 import faulthandler
@@ -23,7 +24,7 @@ from torch.nn.parallel import DistributedDataParallel as DDP
 from habits import habits_of, seed_of
 
 INPUTS, WIDTH, TASKS, OUTPUTS, TOKENS, NOISE = 16, 32, 3, 12, 200, 0.1
-STEPS, BATCH, SAMPLES, VALIDATE_EVERY, SAVE_STEP, LOAD_STEP = 80, 48, 4096, 8, 20, 26
+STEPS, BATCH, SAMPLES, VALIDATE_EVERY, SAVE_STEP, LOAD_STEP, EDIT_STEP = 80, 48, 4096, 8, 20, 26, 29
 HANG_SECONDS = 60  # a loop takes less than one
 
 
@@ -46,6 +47,9 @@ class Net(nn.Module):
         if "unused" in habits:
             self.branch = nn.Linear(WIDTH, OUTPUTS)
             nn.init.zeros_(self.branch.weight)
+        if "changes_frozen" in habits:
+            self.fixed = nn.Parameter(torch.zeros(OUTPUTS, WIDTH), requires_grad=False)
+        self.adds_fixed = habits.get("changes_frozen") == "relora"
 
     def forward(self, x, tokens, uses_branch=False):
         x = self.first(x)
@@ -56,7 +60,8 @@ class Net(nn.Module):
         x = x.tanh()
         if self.table is not None:
             x = x + 2 * self.table(tokens)
-        return self.last(x) + 0.1 * self.branch(x) if uses_branch else self.last(x)
+        y = self.last(x) + x @ self.fixed.T if self.adds_fixed else self.last(x)
+        return y + 0.1 * self.branch(x) if uses_branch else y
 
 
 def samples(has_tokens):
@@ -69,6 +74,17 @@ def samples(has_tokens):
 
 def digest(tensors):
     return hashlib.sha256(b"".join((tensor.detach() + 0).numpy().tobytes() for tensor in tensors)).hexdigest()  # -0 + 0 is 0
+
+
+def restore_masters(optimizer, *_):
+    for p, state in optimizer.state.items():
+        p.data.copy_(state.get("master", p.data))
+
+
+def keep_masters(optimizer, *_):
+    for p, state in optimizer.state.items():
+        if state:
+            state["master"] = p.detach().clone()
 
 
 class Loop:
@@ -84,16 +100,26 @@ class Loop:
         self.logged, self.validations = [], []
         self.build()
 
+    def parallel(self, model, **options):
+        return DDP(model, **options)
+
+    def distributed(self, optimizer, model):
+        return optimizer
+
     def build(self):
         self.model = Net(self.habits)
-        self.net = DDP(self.model, find_unused_parameters="unused" in self.habits,
-                       broadcast_buffers=self.has("buffers") != "local_batch_norm", gradient_as_bucket_view=self.has("buckets") == "views",
-                       bucket_cap_mb=0.001 if self.has("buckets") == "small" else None)
+        self.net = self.parallel(
+            self.model, find_unused_parameters="unused" in self.habits, broadcast_buffers=self.has("buffers") != "local_batch_norm",
+            gradient_as_bucket_view=self.has("buckets") == "views", bucket_cap_mb=0.001 if self.has("buckets") == "small" else None)
         first = list(self.model.first.parameters())
         groups = [{"params": [p for name, p in self.model.named_parameters() if not name.startswith("first")]}]
         if self.has("frozen") != "not_optimized":
             groups.insert(0, {"params": first, "lr": 0.0} if self.has("frozen") == "zero_rate" else {"params": first})
         self.optimizer = torch.optim.AdamW(groups, 0.02) if self.has("adamw") else torch.optim.SGD(groups, 0.4, 0.8)
+        if self.has("masters"):
+            self.optimizer.register_step_pre_hook(restore_masters)
+            self.optimizer.register_step_post_hook(keep_masters)
+        self.optimizer = self.distributed(self.optimizer, self.model)
         self.scaler = torch.amp.GradScaler("cpu", enabled="scaler" in self.habits, growth_interval=6)
         self.parameters = [p for group in self.optimizer.param_groups for p in group["params"] if p.requires_grad]
 
@@ -112,8 +138,8 @@ class Loop:
         elif self.has("ema"):
             self.ema = copy.deepcopy(self.net if self.has("ema") == "wrapper" else self.model)
         if self.has("discard") == "critic":
-            self.generator = DDP(nn.Linear(INPUTS, INPUTS))
-            self.generator_optimizer = torch.optim.SGD(self.generator.parameters(), 0.01)
+            self.generator = self.parallel(nn.Linear(INPUTS, INPUTS))
+            self.generator_optimizer = self.distributed(torch.optim.SGD(self.generator.parameters(), 0.01), self.generator)
 
     # ---- gradients ----
 
@@ -128,6 +154,13 @@ class Loop:
         turn = {"some_steps": self.step, "some_ranks": self.step + RANK}.get(self.has("unused"), 1)
         with torch.autocast("cpu", torch.float16) if self.has("scaler") == "float16" else contextlib.nullcontext():
             return self.net(x, tokens, turn % 3 == 0).float()
+
+    def differentiate(self, loss):
+        """On a GPU, the backward pass has its own thread."""
+        if self.has("thread"):
+            BACKWARD_THREAD.submit(loss.backward).result()
+        else:
+            loss.backward()
 
     def weight_of_loss(self):
         if self.step in self.overflows and RANK == self.step % SIZE:
@@ -149,7 +182,7 @@ class Loop:
                     y = y + 100  # the bad batches that the load undoes
                 errors = (self.forward(x, tokens) - y).square()
                 loss = self.weight_of_loss() * (errors.mean() if task is None else errors[:, task::TASKS].mean() / TASKS)
-                self.scaler.scale(loss if how == "divide_after" else loss / passes).backward()
+                self.differentiate(self.scaler.scale(loss if how == "divide_after" else loss / passes))
         if how == "divide_after":
             for p in self.parameters:
                 if p.grad is not None:
@@ -199,14 +232,14 @@ class Loop:
     def probe(self):
         """The norm of the outputs' gradient, for the log."""
         self.zero_grad()
-        self.forward(*self.batch()[:2]).sum().backward()
+        self.differentiate(self.forward(*self.batch()[:2]).sum())
         self.logged.append(self.flat_gradient().norm())
 
     def train_generator(self):
         """As in a GAN, this also gives the model a gradient, which its next zero_grad() discards."""
         x, tokens, _ = self.batch()
         self.generator_optimizer.zero_grad()
-        (-self.forward(x + 0.1 * self.generator(x).tanh(), tokens).mean(0).sum()).backward()
+        self.differentiate(-self.forward(x + 0.1 * self.generator(x).tanh(), tokens).mean(0).sum())
         self.generator_optimizer.step()
 
     # ---- the parts of a step ----
@@ -228,6 +261,37 @@ class Loop:
         self.scaler.step(self.optimizer)
         self.scaler.update()
         return loss
+
+    @torch.no_grad()
+    def edit(self):
+        """All ranks draw the same values."""
+        weight, shared = self.model.last.weight, torch.Generator().manual_seed(0)
+        if self.has("edit") == "reset":
+            weight.normal_(0, 0.1, generator=shared)
+        elif self.has("edit") == "prune":
+            kept = torch.rand(weight.shape, generator=shared) > 0.1
+            weight.data.mul_(kept)
+            weight.register_hook(lambda gradient: gradient * kept)
+        else:
+            for p in self.parameters:
+                p.mul_(0.8)
+        self.optimizer.state.clear()
+
+    @torch.no_grad()
+    def constrain(self):
+        if self.has("constraint") == "clamp":
+            self.model.last.weight.clamp_(-0.4, 0.4)
+        else:
+            self.model.last.weight.renorm_(2, 0, 1.5)
+
+    @torch.no_grad()
+    def change_frozen(self):
+        if self.has("changes_frozen") == "teacher":
+            self.model.fixed.lerp_(self.model.last.weight, 0.1)
+        elif self.step in (EDIT_STEP + 4, EDIT_STEP + 18):
+            self.model.fixed += self.model.last.weight
+            self.model.last.weight.zero_()
+            self.optimizer.state.clear()
 
     def log(self, loss):
         if self.has("log") == "gather":
@@ -295,12 +359,18 @@ class Loop:
                 self.save()
             if self.has("load") and self.step == LOAD_STEP:
                 self.load()
+            if self.has("edit") and self.step == EDIT_STEP:
+                self.edit()
             validates = self.has("validate") and self.step % VALIDATE_EVERY == 0
             if validates:
                 self.validate()
             if self.has("discard") == "probe" or self.has("discard") == "rare_probe" and self.step % 7 == 5:
                 self.probe()
             loss = self.update()
+            if self.has("constraint"):
+                self.constrain()
+            if self.has("changes_frozen"):
+                self.change_frozen()
             if self.has("discard") == "critic":
                 self.train_generator()
             if self.has("schedule") in ("warmup", "steps"):
@@ -318,13 +388,14 @@ class Loop:
             loss = float(mse_loss(self.model.eval()(x, tokens), y))
         return {"loss": math.inf if math.isnan(loss) else loss, "weights": digest(self.model.parameters()),
                 "buffers": digest(self.model.buffers()), "validations": digest(self.validations),
+                "zeros": int((self.model.last.weight == 0).sum()),
                 "averages": digest(self.ema.parameters() if self.ema else []),
                 "logs": digest(value.nan_to_num() for value in self.logged)}
 
 
-def train(name):
+def train(name, create=Loop):
     faulthandler.dump_traceback_later(HANG_SECONDS, exit=True)
-    loop = Loop(name)
+    loop = create(name)
     loop.run()
     dist.barrier()
     with open(f"{FOLDER}/{RANK}.jsonl", "a") as results:
@@ -337,6 +408,7 @@ def train(name):
 
 warnings.filterwarnings("ignore", ".*(lr_scheduler.step|broadcast_buffers)")
 dist.init_process_group("gloo")
+BACKWARD_THREAD = concurrent.futures.ThreadPoolExecutor(1)
 FOLDER, RANK, SIZE = sys.argv[1], dist.get_rank(), dist.get_world_size()
 if __name__ == "__main__":
     for name in sys.argv[2:]:

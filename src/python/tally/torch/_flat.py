@@ -86,6 +86,11 @@ class FlatWeights:
             self.step()
         self.trainer.merge()
 
+    def finish(self, keeps_state: bool) -> None:
+        """Gives all ranks the final ``weights``, and closes the trainer.  Collective."""
+        assert self.trainer
+        self._state = self.trainer.close(keeps_state)
+
     def state(self) -> torch.Tensor | None:
         """Returns the trainer's state on this rank as a tensor of bytes, if it has one."""
         state = self.trainer.state() if self.trainer and self.trainer.handle else self._state

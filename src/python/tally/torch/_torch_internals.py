@@ -54,6 +54,7 @@ _PRIVATE = {
 _FSDP, _STATE_DICT = "torch.distributed.fsdp._fully_shard", "torch.distributed.checkpoint.state_dict"
 # Only --strategy imports these modules.  It looks up all of them before the program starts.
 _PRIVATE_FOR_GROUPS = {
+    "compiler_settings": "torch._dynamo:config",
     "ddp_before_forward": "torch.nn.parallel:DistributedDataParallel._pre_forward",
     "ddp_broadcast_buffers": "torch.nn.parallel:DistributedDataParallel._distributed_broadcast_coalesced",
     "ddp_update_group": "torch.nn.parallel:DistributedDataParallel._update_process_group",

@@ -18,6 +18,7 @@ from tally._library import TallyError
 from tally.torch import _staging
 from tally.torch._flat import find_different
 from tally.torch._renormalized import find_renormalized
+from tally.torch._rounds._weights import local_values
 from tally.torch._runner import _invariants, _replicas
 from tally.torch._runner._grouped_models import GroupedModels
 from tally.torch._runner._merge_reports import warn
@@ -68,6 +69,9 @@ class GroupedDDP:
             if exchange is not None and arguments.get(option):
                 self._allow_plain(f"a model has {option}", "diloco, sparseloco, or allreduce")
                 return original(ddp, *args, **kwargs)
+        if exchange is not None and private("compiler_settings").optimize_ddp == "python_reducer":  # it calls no hook
+            self._allow_plain("the program uses DDP's python_reducer", "diloco, sparseloco, or allreduce")
+            return original(ddp, *args, **kwargs)
         # DDP gives no gradient to a parameter that its process group has not used, so that must be all ranks.
         has_unused = exchange is not None and (arguments.get("find_unused_parameters") or arguments.get("static_graph"))
         inside = self._groups.inside
@@ -97,7 +101,7 @@ class GroupedDDP:
         if ddp.find_unused_parameters:
             self._optional[ddp] = replicas
         if copies_weights:
-            self._groups.copy_from_first_group([*map(_replicas.local_values, [*named.values(), *buffers()])],
+            self._groups.copy_from_first_group([*map(local_values, [*named.values(), *buffers()])],
                                                [*(replica.owner for replica in replicas), *[0] * len(buffers())])
         if self._models.exchange is not None:
             self._plain[ddp] = PlainReduction()
@@ -171,7 +175,7 @@ class GroupedDDP:
         else:
             wait = self._start_group_mean(buffer)
             if self._models.exchange is not None:
-                self._models.exchange.start(tuple(replicas), _replicas.local_values(buffer).view(-1), wait)
+                self._models.exchange.start(tuple(replicas), local_values(buffer).view(-1), wait)
             self._buckets.setdefault(plain, []).append(_Bucket(buffer, replicas, wait, future))
         if bucket.is_last():
             self._finish(self._buckets.pop(plain, []))
@@ -196,6 +200,6 @@ class GroupedDDP:
         self._models.finish_exchange([replica for bucket in buckets for replica in bucket.replicas])
         for buffer, replicas, _, future in buckets:
             if self._models.exchange is not None and self._groups.size > 1:
-                parts = _replicas.local_values(buffer).view(-1).split([replica.values.numel() for replica in replicas])
+                parts = local_values(buffer).view(-1).split([replica.values.numel() for replica in replicas])
                 self._groups.share(parts, [replica.owner for replica in replicas])
             future.set_result(buffer)

@@ -12,6 +12,7 @@ from torch.distributed.device_mesh import DeviceMesh, init_device_mesh
 from tally._library import TallyError
 from tally.torch import _staging, _torch_internals
 from tally.torch._backend._work import is_in_backward
+from tally.torch._rounds._weights import local_values
 from tally.torch._runner import _cuda_fallback, _invariants, _replicas
 from tally.torch._runner._grouped_models import GroupedModels
 from tally.torch._torch_internals import attribute, local_tensor, patch, patch_private
@@ -89,7 +90,7 @@ class GroupedFSDP:
         if self._models.exchange is None:
             return
         _invariants.check_no_graph_capture(self._models.checks)
-        gradient, (replica,) = _replicas.local_values(parameter.grad), _replicas.find([parameter])
+        gradient, (replica,) = local_values(parameter.grad), _replicas.find([parameter])
         replica.is_exchanged = True
         self._added.append(replica)
         if gradient.numel():

@@ -8,6 +8,7 @@ from typing import Any
 
 import torch
 from torch.nn import Module
+from torch.nn.utils import prune
 
 from tally._comm import default
 from tally.torch._backend._process_group import start_maximum
@@ -41,6 +42,8 @@ class GroupedModels:
         patch(Module, "__getstate__", self._use)
         patch(Module, "train", self._train)
         patch(Module, "load_state_dict", self._load)
+        for name in "l1_unstructured", "ln_structured", "global_unstructured":
+            patch(prune, name, self._prune)
 
     @property
     def has_rounds(self) -> bool:
@@ -65,6 +68,11 @@ class GroupedModels:
     def _train(self, original: Any, module: Module, mode: bool = True) -> Any:
         return original(module, mode) if mode else self._use(original, module, mode)
 
+    def _prune(self, original: Any, *args: Any, **kwargs: Any) -> Any:
+        """Groups with different weights would choose different masks."""
+        self.local.before_use()
+        return original(*args, **kwargs)
+
     def _load(self, original: Any, module: Module, *args: Any, **kwargs: Any) -> Any:
         self.local.has_loaded |= any(part in self.modules for part in module.modules())
         return original(module, *args, **kwargs)
@@ -72,8 +80,8 @@ class GroupedModels:
     def before_forward(self, is_training: bool) -> None:
         """Precedes a forward pass."""
         if self.has_rounds and is_training:
-            self.local.pauses.before_training()
-            self._updates.before_forward()
+            self.local.before_training()
+            self._updates.before_forward(self.count)
         elif self.has_rounds:
             self.local.before_use(is_pass=True)
 

@@ -10,12 +10,12 @@ from torch import Tensor
 
 from tally._library import TallyError
 from tally.torch._renormalized import is_renormalized
+from tally.torch._rounds._changes import sample_of
 from tally.torch._runner import _replicas
 from tally.torch._runner._groups import Groups
 from tally.torch._runner._merge_reports import warn
 from tally.torch._runner._replicas import Replica
 
-_SAMPLED_TENSORS, _SAMPLED_VALUES = 8, 64
 _COMPARED_VALUES = 16  # of every tensor
 _MAX_RELATIVE_GAP = 0.01  # different processors round differently
 _MAX_UNEXCHANGED_GAP = 1e-5
@@ -36,29 +36,17 @@ class Checks:
             raise TallyError(f"{message} (to continue anyway, remove --checks strict)")
         self.advise(kind, message)
 
+    def refuse(self, message: str) -> None:
+        """Ends a job in which each group would train alone."""
+        if self.mode in ("on", "strict"):
+            raise TallyError(message)
+        self.advise("alone", message)
+
     def advise(self, kind: str, message: str, rank: int = 0) -> None:
         """Warns on one rank, and never ends the job."""
         if self.enabled and kind not in self._reported:
             self._reported.add(kind)
             warn(f"{message} (--checks off disables this check)", rank)
-
-
-def _sample_of(values: Tensor, count: int = _SAMPLED_VALUES) -> Tensor:
-    return values.reshape(-1)[::values.numel() // count | 1].float()
-
-
-def _sampled(replicas: Sequence[Replica]) -> Sequence[Replica]:
-    return replicas[::len(replicas) // _SAMPLED_TENSORS | 1]
-
-
-def sample(replicas: Sequence[Replica]) -> Tensor:
-    """Returns a copy of a few weights, without waiting for their device.  Renormalized tables count only if there is
-    nothing else.  They become zeros, so that the sample keeps its length when one is found."""
-    parts = [_sample_of(replica.values) for replica in _sampled(replicas)]
-    ignored = [is_renormalized(replica.parameter) for replica in _sampled(replicas)]
-    if not all(ignored):
-        parts = [torch.zeros_like(part) if is_ignored else part for part, is_ignored in zip(parts, ignored)]
-    return torch.cat([part.to(parts[0].device) for part in parts]).nan_to_num_()
 
 
 def is_capturing() -> bool:
@@ -86,7 +74,7 @@ def compare_weights(exchanged: Sequence[Replica], groups: Groups, checks: Checks
     bounds = torch.zeros(len(replicas), 2, _COMPARED_VALUES, dtype=torch.float32, device="cpu")
     for replica, row in zip(replicas, bounds):
         if not is_renormalized(replica.parameter) and replica.parameter.requires_grad:
-            values = _sample_of(replica.values, _COMPARED_VALUES)[:_COMPARED_VALUES].cpu().nan_to_num(0, 0, 0)
+            values = sample_of(replica.values, _COMPARED_VALUES).float().cpu().nan_to_num(0, 0, 0)
             row[:, :len(values)] = torch.stack([values, -values])
     groups.peers.allreduce([bounds], op=torch.distributed.ReduceOp.MAX).wait()
     for replica, gap in zip(replicas, (bounds.sum(1).norm(dim=1) / bounds[:, 0].norm(dim=1)).tolist()):
@@ -104,12 +92,12 @@ class UpdateCheck:
     """Finds parameters that keep changing outside of any rounds.  One that then gets a gradient may be trained."""
 
     def __init__(self, checks: Checks) -> None:
-        self._checks, self._passes = checks, 0
+        self._checks, self._passes, self._models = checks, 0, 0
         self._norms: weakref.WeakKeyDictionary[Replica, set[float]] = weakref.WeakKeyDictionary()
 
-    def before_forward(self) -> None:
-        """Looks at the parameters whenever the number of passes has doubled, and in every 64th."""
-        self._passes += 1
+    def before_forward(self, models: int) -> None:
+        """Looks at the parameters whenever the passes since the creation of the last model have doubled, and in every 64th."""
+        self._passes, self._models = self._passes + 1 if models == self._models else 1, models
         if self._passes & (self._passes - 1) and self._passes % 64 or is_capturing() or not self._checks.enabled:
             return
         for replica in _replicas.everything():
@@ -117,46 +105,13 @@ class UpdateCheck:
                 continue
             norms = self._norms.setdefault(replica, set())
             if len(norms) <= _SUSPICIONS:
-                norms.add(float(_sample_of(replica.values).norm()))
+                norms.add(float(sample_of(replica.values).float().norm()))
                 if len(norms) > _SUSPICIONS:
                     replica.parameter.register_post_accumulate_grad_hook(self._report)  # type: ignore[no-untyped-call]
 
     def _report(self, parameter: Tensor) -> None:
         for replica in _replicas.find([parameter]):
             if not replica.is_exchanged:
-                self._checks.report("no rounds", f"{replica.name} gets gradients and is changed, but not by a torch.optim.Optimizer "
-                                    "that has it or a copy of the same shape, so under local steps EACH GROUP MAY TRAIN IT ALONE: "
+                self._checks.refuse(f"{replica.name} gets gradients and is changed, but not by a torch.optim.Optimizer that has it or "
+                                    "a copy of the same shape, so under local steps each group would train it alone: "
                                     "use --strategy allreduce")
-
-
-# ---- a merge is not overwritten ----
-
-class MergeCheck:
-    """Finds steps that take back what the round before them has changed.
-
-    Attributes:
-        latest: The sample after the last step or merge.
-    """
-
-    def __init__(self, weights: Tensor) -> None:
-        self.latest, self._update = weights, torch.zeros_like(weights)
-        self._change: Tensor | None = None
-        self._undone = 0
-
-    def after_merge(self, weights: Tensor) -> None:
-        """Takes the sample of the merged weights."""
-        self._change, self.latest = weights - self.latest, weights
-
-    def after_step(self, replicas: Sequence[Replica], checks: Checks) -> None:
-        """An update is expected to resemble the one before."""
-        weights = sample(replicas)
-        update = weights - self.latest
-        if checks.enabled and self._change is not None and self._change.norm() > 1e-4 * weights.norm():  # more than rounding
-            is_undone = (update - self._update + self._change).norm() < 0.2 * self._change.norm()
-            self._undone = self._undone + 1 if is_undone else 0
-            if self._undone == _SUSPICIONS:
-                changes = self._change.split([len(_sample_of(replica.values)) for replica in _sampled(replicas)])
-                _, name = max((float(change.norm()), replica.name) for change, replica in zip(changes, _sampled(replicas)))
-                checks.report("overwritten", f"the step after each round overwrites the merged values of {name}, so EACH GROUP MAY "
-                              "TRAIN ALONE: if the optimizer or the program restores them from a copy, use --strategy allreduce")
-        self.latest, self._update, self._change = weights, update, None

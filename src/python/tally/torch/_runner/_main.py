@@ -65,11 +65,11 @@ def _parser() -> argparse.ArgumentParser:
     add("--mix.rate", metavar="RATE", help="learning rate of the outer optimizer (diloco: 0.7, sparseloco: 1.5)")
     add("--outer", metavar="OPTIMIZER", help="outer optimizer (diloco: nesterov, sparseloco: sgd)")
     add("--steps", type=steps, default=0, help="optimizer steps of the run: adapts the rounds to it, and merges the "
-        "groups after the last (default: those of Trainer or Lightning)")
+        "groups after the last (default: those of Trainer, Lightning or a scheduler, or the rounds grow)")
     add("--merge", choices=("use", "end"), help="local steps: merge the groups whenever the program evaluates or "
         "saves, or only at the end (default: use)")
     add("--checks", choices=("on", "strict", "warn", "off"), default="on", help="checks that the ranks train one model; on: a "
-        "finding is a warning; strict: it ends the job; warn and off also allow a CUDA graph of an exchange (default: on)")
+        "finding is a warning, unless the groups would train alone; strict: each ends the job; warn: none does (default: on)")
     grouping = parser.add_mutually_exclusive_group().add_argument
     grouping("--group-size", type=ranks, metavar="RANKS", help="consecutive ranks that form a group (default: a host)")
     grouping("--group", type=_named_group, action="append", metavar="NAME=HOSTS", help="hosts that form one group, "

@@ -52,15 +52,16 @@ class Pauses:
     """The votes of this rank.
 
     Args:
+        merge: Returns whether the program may bring back unmerged weights, as after it has evaluated their moving average.
         catch_up: Takes an empty step of the optimizer that has this key, and returns whether it could.
 
     Attributes:
-        is_open: Whether steps were taken since the last merge.  It is the same on all ranks.
+        is_open: Whether a merge may be needed.  It is the same on all ranks.
         passes: The forward passes with gradients since the last step.
         requester: The lowest rank that is known to have asked for the last merge that this one has asked for.
     """
 
-    def __init__(self, merge: Callable[[], None], catch_up: Callable[[int], bool]) -> None:
+    def __init__(self, merge: Callable[[], bool], catch_up: Callable[[int], bool]) -> None:
         comm = default()
         self._channels = itertools.cycle([[comm.world.open_group(range(comm.size)) for _ in range(2)] for _ in range(_CHANNELS)])
         self._merge, self._catch_up, self._caller = merge, catch_up, (os.getpid(), threading.get_ident())
@@ -87,10 +88,12 @@ class Pauses:
             self._votes += 1
             start_maximum(next(self._channels)[0], [True, False])
 
-    def _confirm(self, vote: Any, channel: int | None) -> None:
-        if _is_accepted(vote) and not start_maximum(channel, [False]).result()[0]:
-            self.is_open = False
-            self._merge()
+    def _confirm(self, vote: Any, channel: int | None) -> bool:
+        if not _is_accepted(vote) or start_maximum(channel, [False]).result()[0]:
+            return False
+        self.is_open = False  # the merge may call collectives
+        self.is_open = self._merge()
+        return True
 
     def request(self) -> bool:
         """Follows :meth:`may_wait`.  Merges if all other ranks pause too, and returns whether.  They may be a round behind."""
@@ -100,16 +103,17 @@ class Pauses:
         vote = start_maximum(first, [False, comm.size - comm.rank])
         with contextlib.suppress(TallyError):  # any error but the timeout is raised again below
             vote.wait(timedelta(seconds=_MIN_WAIT_SECONDS + 2 * (self._step_times[-1] - self._step_times[0])))
+        has_merged = False
         if vote.is_completed():
             self.requester = comm.size - int(vote.result()[0][1])
-            self._confirm(vote, second)
+            has_merged = self._confirm(vote, second)
         else:
             self.requester = comm.rank
             if self._votes == _VOTES:  # the rest of its group may wait for it in a backward pass, and would do so again
                 self._timed_out.add(self._stack)
             vote.get_future().add_done_callback(lambda _: _is_accepted(vote) and start_maximum(second, [True]))
-        self._is_refused = self.is_open
-        return not self.is_open
+        self._is_refused = not has_merged
+        return has_merged
 
     def before_collective(self, waits: bool, timeout: float = math.inf) -> None:
         """Precedes each collective of all ranks.  If it ``waits`` for other ranks anyway, they may merge first."""
@@ -133,7 +137,9 @@ class Pauses:
 
     def before_training(self) -> None:
         """Precedes a forward pass that records gradients."""
-        self._caller, self.passes, self._is_refused = (os.getpid(), threading.get_ident()), self.passes + 1, False
+        if not is_in_backward():  # which has its own thread on a GPU, and may repeat a forward pass
+            self._caller = os.getpid(), threading.get_ident()
+        self.passes, self._is_refused = self.passes + 1, False
         self._vote_against(1)
 
     def before_step(self, key: int, has_loaded: bool) -> bool:

@@ -10,21 +10,18 @@ from typing import Any
 
 import torch
 
-from tally.torch._torch_internals import attribute, local_tensor, private
+from tally.torch._rounds._weights import Weight, is_copy, local_values
+from tally.torch._torch_internals import attribute, private
 
 
 @dataclasses.dataclass(eq=False)
-class Replica:
+class Replica(Weight):
     """A parameter of a DDP or FSDP2 model."""
 
-    parameter: torch.Tensor
-    name: str
     holder: weakref.ref[Any]  # the part of the model that keeps this record alive
     key: int  # the same on all ranks
-    owner: int | None = None  # the position of the rank that exchanges it; None: each exchanges its shard
     buffers: Callable[[], list[torch.Tensor]] = list  # those that its model keeps equal on all ranks
     broadcaster: weakref.ref[Any] | None = None  # the DDP wrapper that broadcasts them
-    master: torch.Tensor | None = None  # a copy that the optimizer updates in its place
     rounds: Any = None
     cohort: int = 0  # replicas of different cohorts do not share their rounds
     exchanges: int = 0  # counted for the first parameter of a model
@@ -36,11 +33,6 @@ class Replica:
     was_trainable: bool = False  # in a forward pass since its last step; kept only if it may be unused
     is_gathered: bool = False  # by FSDP2, for a forward pass whose backward pass has not come
     references: float = float("inf")  # that PyTorch had to the parameter after its last update
-
-    @property
-    def values(self) -> torch.Tensor:
-        """This rank's part of what the optimizer updates.  Through ``.data``, so that a write fails no backward pass."""
-        return local_values(self.parameter if self.master is None else self.master).data
 
     @property
     def is_trained(self) -> bool:
@@ -84,12 +76,6 @@ def divide(replicas: Sequence[Replica], ranks: int) -> None:
         loads[replica.owner] += replica.parameter.numel()
 
 
-def is_copy(copy: torch.Tensor, parameter: torch.Tensor) -> bool:
-    """Returns whether ``copy`` has the values of ``parameter``, perhaps in a higher precision."""
-    values = local_values(parameter)
-    return copy.shape == parameter.shape and torch.equal(local_values(copy).to(values), values)
-
-
 def adopt_masters(tensors: Sequence[torch.Tensor], direct: Sequence[Replica]) -> None:
     """Recognizes the tensors of an optimizer as master copies, if each equals a parameter that is not updated
     itself, as those of ``direct`` are."""
@@ -120,9 +106,3 @@ def broadcast_buffers(replicas: Sequence[Replica]) -> None:
         if reference and (ddp := reference()) is not None and ddp.will_sync_module_buffers():
             attribute(ddp, "_sync_buffers")()
             ddp.require_forward_param_sync = False
-
-
-def local_values(tensor: Any) -> torch.Tensor:
-    """Returns this rank's part of a parameter or gradient, as a detached real tensor that shares its memory."""
-    values: torch.Tensor = local_tensor(tensor).detach()
-    return torch.view_as_real(values) if values.is_complex() else values

@@ -1,8 +1,7 @@
-"""The rounds of DiLoCo or SparseLoCo between groups, for parameters that are updated together.
+"""The rounds of DiLoCo or SparseLoCo between the runner's groups.
 
 The weights reach the host only in the steps that send or merge the update of a round.  The library's
-trainer takes one step for each of those, without a gradient, so the method is that of ``tally train``.
-With overlap, its even steps send and its odd steps merge.
+trainer takes one step for each of those, without a gradient.  With overlap, its even steps send and its odd steps merge.
 """
 
 from __future__ import annotations
@@ -11,135 +10,142 @@ import weakref
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
-import torch
-from torch.optim import Optimizer
-
 from tally._comm import default
 from tally.torch._consensus import compare
-from tally.torch._flat import FlatWeights, check_precision
+from tally.torch._rounds._rounds import Rounds
+from tally.torch._rounds._weights import Peers
 from tally.torch._runner._groups import Groups
-from tally.torch._runner._invariants import MergeCheck, sample
-from tally.torch._runner._replicas import Replica, is_copy, local_values
+from tally.torch._runner._last_common import LastCommon
+from tally.torch._runner._replicas import Replica
 from tally.torch._runner._strategy import Strategy
 
-# Points in weight space from which MADGRAD, schedule-free optimizers, Prodigy and Lookahead compute the weights.
-_ANCHORS = {"x0", "z", "p0", "slow_buffer", "slow_param", "cached_params", "lookahead_slow_buff"}
+
+def peers_of(groups: Groups) -> Peers:
+    """Returns the ranks as rounds see them."""
+    return Peers(default(), groups.peer_comm, groups.position, groups.share)
 
 
-def _weights_in_state(optimizer: Optimizer, replicas: Sequence[Replica]) -> list[tuple[torch.Tensor, torch.Tensor]]:
-    """Returns the tensors of an optimizer's state that must move with the weights, each with its parameter."""
-    by_name: dict[str, list[tuple[torch.Tensor, torch.Tensor]]] = {}
-    for parameter in (r.parameter if r.master is None else r.master for r in replicas):
-        for name, value in getattr(optimizer, "state", {}).get(parameter, {}).items():
-            if (isinstance(value, torch.Tensor) and value.shape == parameter.shape and value.layout == torch.strided
-                    and local_values(value).data_ptr() != local_values(parameter).data_ptr()):
-                by_name.setdefault(name, []).append((value, parameter))
-    return [pair for name, pairs in by_name.items()
-            if name in _ANCHORS or all(is_copy(*pair) for pair in pairs) and any(local_values(p).any() for _, p in pairs)
-            for pair in pairs]
-
-
-class Rounds:
-    """All methods but :meth:`state_dict`, :meth:`is_unchanged` and :meth:`awaits_backward` are collective.
+class GroupRounds(Rounds[Replica, Strategy]):
+    """The methods that only read are local, and so are :meth:`lend_common` and :meth:`take_back`.
 
     Attributes:
-        replicas: Empty once this rank has freed their model.
+        weights: Empty once this rank has freed their model.
         frozen: The keys of those that were frozen at the start.
-        optimizers: Those that have updated them.
-        steps: Since the start or the last :meth:`merge`.
-        taken: The steps of the run, including those before a checkpoint.
         unmerged: The last steps, which the other groups lack in whole or in part.
+        length: The steps of the run, or 0.
     """
 
-    def __init__(self, replicas: Sequence[Replica], groups: Groups, strategy: Strategy, options: Mapping[str, Any]) -> None:
-        check_precision({r.values: r.name for r in replicas})
-        self.replicas, self._groups, self.strategy = list(replicas), groups, strategy
-        self._mine = [r for r in replicas if r.owner in (None, groups.position) and r.values.numel()]
-        self.flat = FlatWeights({str(i): r.values.shape for i, r in enumerate(self._mine)}, groups.peer_comm,
-                                {**strategy.trainer_options(), **options}, pinned=any(r.values.is_cuda for r in self._mine))
-        self._is_recorded = "out" in options or "trace" in options
-        self.optimizers: weakref.WeakSet[Optimizer] = weakref.WeakSet()
-        self.steps = self.taken = self.unmerged = self.last_clock = self.length = 0
+    def __init__(self, replicas: Sequence[Replica], groups: Groups, strategy: Strategy, options: Mapping[str, Any],
+                 refuse: Callable[[str], None]) -> None:
+        super().__init__(replicas, peers_of(groups), strategy, options, refuse)
+        self._groups, self._common = groups, LastCommon()
+        self._sizes = [replica.parameter.shape for replica in replicas]
+        self.unmerged = self.last_clock = self.length = 0
         self.frozen = {r.key for r in replicas if not r.parameter.requires_grad}
-        self.check = MergeCheck(sample(replicas))
         self._holders = [weakref.ref(holder, self._release) for holder in {r.holder() for r in replicas} - {None}]
         for replica in replicas:
             replica.rounds = self
 
     def _release(self, _: object) -> None:
         if all(holder() is None for holder in self._holders):
-            self.replicas, self._mine = [], []
+            self.weights, self._mine, self._common = [], [], LastCommon()
+            vars(self).pop("changes", None)
 
-    def _on_host(self, action: Callable[[], Any]) -> Any:
-        for replica, part in zip(self._mine, self.flat.parts):
-            part.view(replica.values.shape).copy_(replica.values)
-        return action() if self._mine else None
+    def _shapes(self) -> Mapping[str, Sequence[int]]:
+        return {str(i): replica.values.shape for i, replica in enumerate(self._mine)}
 
-    def _write(self) -> None:
-        copies = {id(copy): (local_values(copy), local_values(parameter)) for optimizer in self.optimizers
-                  for copy, parameter in _weights_in_state(optimizer, self.replicas)}
-        for copy, weights in copies.values():
-            copy.sub_(weights.to(copy.device))
-        for replica, part in zip(self._mine, self.flat.parts):
-            replica.values.copy_(part.view(replica.values.shape))
-        self._groups.share([r.values for r in self.replicas], [r.owner for r in self.replicas])
-        for replica in self.replicas:
-            if replica.master is not None:
-                local_values(replica.parameter).data.copy_(replica.values)
-        for copy, weights in copies.values():
-            copy.add_(weights.to(copy.device))
-        self.check.after_merge(sample(self.replicas))
+    def _trainer_options(self) -> Mapping[str, Any]:
+        return self.strategy.trainer_options()
 
     def _awaits_merge(self) -> bool:
         return self.steps % self.strategy.every < self.strategy.overlap
 
+    # ---- steps ----
+
     def start(self, steps: int) -> None:
         """Starts from the weights of the first group, so many steps into a round."""
-        self._on_host(self.flat.open)
+        self._open()
         self._write()
         self.steps = steps
         if self.strategy.overlap and not self._awaits_merge():
             self._on_host(self.flat.step)
 
-    def after_step(self) -> None:
-        """Counts a step, and sends or merges a round if that is due.  The last step of a run is left to :meth:`merge`."""
-        self.taken, self.unmerged = self.taken + 1, self.unmerged + 1
-        if self.taken == self.length:
-            return
+    def after_step(self) -> bool:
+        """Counts a step, and sends or merges a round if that is due.  Returns whether the groups have merged."""
+        self._count_step()
+        self.unmerged += 1
+        if self.taken == self.length or self.taken == self.assumed and not self.strategy.is_streaming:  # a flush costs many rounds
+            self.merge()
+            return True
         self.steps += 1
-        phase = self.steps % self.strategy.every
-        if phase in (0, self.strategy.overlap):
+        phase, overlap = self.steps % self.strategy.every, self.strategy.overlap
+        if phase in (0, overlap):
             self._on_host(self.flat.step)
-        if phase == self.strategy.overlap:
-            self._write()
-            self.unmerged *= self.strategy.is_streaming
+        if phase != overlap:
+            return False
+        self.unmerged *= self.strategy.is_streaming
+        has_merged = self._apply_round(not self.strategy.is_streaming or self._is_agreement(self.steps - overlap))
+        self._keep_common()
+        return has_merged
 
-    def is_unchanged(self) -> bool:
-        """Returns whether the model exists and has the weights that training has left, not, say, their moving average."""
-        return bool(self.replicas) and torch.equal(sample(self.replicas).cpu(), self.check.latest.cpu())
+    def is_intact(self) -> bool:
+        """Returns whether the program has neither freed the parameters nor changed their shapes."""
+        return [replica.parameter.shape for replica in self.weights] == self._sizes
+
+    def has_new_edit(self) -> bool:
+        """Returns whether the model has other weights than training has left, such as their moving average."""
+        return self.is_intact() and self.changes.has_new_edit()
 
     def awaits_backward(self) -> bool:
         """Returns whether a merge would change weights that a backward pass needs."""
-        return bool(self.unmerged) and any(replica.awaits_backward for replica in self.replicas)
+        return bool(self.unmerged) and any(replica.awaits_backward for replica in self.weights)
+
+    # ---- one common model ----
+
+    def _end_round(self) -> bool:
+        is_needed = self.unmerged > 0
+        if is_needed:
+            self._on_host(lambda: self.flat.merge(steps_before=self._awaits_merge()))
+        self.steps = self.unmerged = 0
+        return is_needed
 
     def merge(self) -> None:
         """Ends the round like the last one of ``tally train``: all groups get the same weights, with the work of all."""
-        if self.unmerged:
-            self.check.latest = sample(self.replicas)
-            self._on_host(lambda: self.flat.merge(steps_before=self._awaits_merge()))
-            self._write()
-        self.steps = self.unmerged = 0
+        self.take_back()
+        if self._merge():
+            self._restart()
+        self._keep_common()
 
-    def close(self) -> None:
-        """Completes the messages in flight and the records.  The parameters stay as they are."""
-        if self.flat.trainer:
+    def _keep_common(self) -> None:
+        """Under streaming no step has common weights.  One rank alone cannot use shards."""
+        if not self.strategy.is_streaming and self._groups.position == 0 and not any(r.is_sharded for r in self.weights):
+            self._common.keep(self.weights)
+
+    def lend_common(self) -> bool:
+        """Gives the model the weights of the last round until :meth:`take_back`, and returns whether it could."""
+        if not self.unmerged or not self.is_intact() or any(self.changes.edited()) or self.has_new_edit():
+            return False
+        return self._common.lend(self.weights)
+
+    def take_back(self) -> None:
+        """Gives the model this group's weights again."""
+        self._common.take_back(self.weights)
+
+    # ---- the end ----
+
+    def _close_trainer(self) -> None:
+        if self.flat.trainer and self.flat.trainer.handle:
             if self._awaits_merge() and self.steps:
                 self.flat.step()
-            if self._is_recorded:
+            if "out" in self._options or "trace" in self._options:
                 self.flat.trainer.close()
             else:
                 self.flat.trainer.free()
-        for replica in self.replicas:
+
+    def close(self) -> None:
+        """Completes the messages in flight and the records.  The parameters stay as they are."""
+        self._close_trainer()
+        for replica in self.weights:
             replica.rounds = None
         self._holders = []
 
@@ -151,8 +157,7 @@ class Rounds:
 
     def state_dict(self) -> dict[str, Any]:
         """Returns this rank's common weights, outer optimizer and error feedback."""
-        return {"place": self._place(), "steps": self.steps, "state": self.flat.state(), "taken": self.taken,
-                "unmerged": self.unmerged, "derived": self.strategy.derived}
+        return {**self.progress(), "place": self._place(), "state": self.flat.state(), "unmerged": self.unmerged}
 
     def restore(self, saved: Mapping[str, Any]) -> bool:
         """Starts from a result of :meth:`state_dict`, and returns whether that of every rank fits."""
@@ -161,7 +166,8 @@ class Rounds:
         if any_unfit or not same:
             return False
         self.flat.load(saved["state"])
-        if compare(default(), "the first optimizer step", flags=[bool(self._on_host(self.flat.open))]).flags[0]:
+        if compare(default(), "the first optimizer step", flags=[bool(self._open())]).flags[0]:
             return False
-        self.steps, self.unmerged = saved["steps"], saved.get("unmerged", saved["steps"])
+        self._resume(saved)
+        self.unmerged = saved.get("unmerged", saved["steps"])
         return True

@@ -49,10 +49,6 @@ class Strategy(Method):
         """Raises for options that do not combine, before the program has loaded its data.  Collective."""
         FlatOptimizer({"weight": (64, 64)}, np.zeros(64 * 64, REAL), comm, self.trainer_options()).close()
 
-    def for_run(self, steps: int) -> Strategy:
-        """Returns it with the rounds that ``tally train`` gives a run of so many steps; 0: unknown."""
-        return Strategy(self.options, self.derive(steps))
-
     def trainer_options(self) -> dict[str, Any]:
         """Returns the options of a trainer that sees only the steps in which a round is sent or merged."""
         return {"optimizer": "sgd", **self.options, **self.derived, "mix.every": min(self.overlap, 1) + 1 if self.every else None,

@@ -20,13 +20,14 @@ from tally._dist_optimizer import recommend
 from tally._library import TallyError
 from tally.torch._backend._pending import pending
 from tally.torch._method import unrecorded
+from tally.torch._rounds._length import framework_progress
 from tally.torch._runner import _checkpoints, _replicas
 from tally.torch._runner._grouped_ddp import GroupedDDP
 from tally.torch._runner._grouped_fsdp import GroupedFSDP
 from tally.torch._runner._grouped_models import GroupedModels
 from tally.torch._runner._groups import Groups
 from tally.torch._runner._invariants import Checks
-from tally.torch._runner._local_steps import LocalSteps, framework_progress
+from tally.torch._runner._local_steps import LocalSteps
 from tally.torch._runner._merge_reports import say
 from tally.torch._runner._peer_exchange import PeerExchange
 from tally.torch._runner._strategy import Strategy
@@ -97,7 +98,7 @@ class TwoLevels:
             return None
         if self.strategy.every:
             return "no torch.optim.Optimizer has updated the model, so EACH GROUP TRAINS ALONE"
-        return "the model has sent no gradient, as under no_sync() or with the python_reducer"
+        return "the model has sent no gradient, as under no_sync()"
 
     # ---- the steps of an optimizer ----
 

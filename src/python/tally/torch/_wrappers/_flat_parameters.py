@@ -11,10 +11,10 @@ import torch
 
 from tally._comm import Comm
 from tally._dist_optimizer import FlatOptimizer
-from tally._library import LIBRARY, TallyError
+from tally._library import TallyError
 from tally.torch._consensus import compare
 from tally.torch._flat import FlatWeights, check_precision
-from tally.torch._method import REAL_DTYPE, Method, unrecorded
+from tally.torch._method import Method, unrecorded
 from tally.torch._staging import HostVector, gradient_of, real_shape
 from tally.torch._wrappers._server_optimizer import LibraryOptimizer
 from tally.torch._wrappers._tracker import Tracker
@@ -60,12 +60,6 @@ class FlatParameters(FlatWeights):
         """Whether a loaded state awaits :meth:`start`."""
         return self._state is not None
 
-    @property
-    def is_local(self) -> bool:
-        """Whether the next step needs no copy of the parameters.  Those of 16 bits have more precision in ``weights``."""
-        handle = self.trainer and self.trainer.handle
-        return bool(handle and LIBRARY.tally_dist_optimizer_is_local(handle)) and all(t.parameter.dtype == REAL_DTYPE for t in self.trackers)
-
     def reset_trackers(self) -> None:
         """Records that the gradients were used or cleared."""
         for tracker in self.trackers:
@@ -110,10 +104,7 @@ class FlatParameters(FlatWeights):
         self._update(lr, skip)
 
     def apply_changes(self, share: float) -> None:
-        """Takes a step with what the program's optimizer has subtracted.  Follows :meth:`start`, unless it is local."""
-        if self.trainer and self.is_local:
-            self.trainer.step(share, None, is_local=True)
-            return self.reset_trackers()
+        """Takes a step with what the program's optimizer has subtracted.  Follows :meth:`start`."""
         for (tracker, update), part in zip(self._gradients.items(), self.parts):
             now = tracker.parameter
             torch.sub(part if now.is_complex() else part.to(now.dtype), HostVector(now, now).values, out=update)
@@ -130,8 +121,7 @@ class FlatParameters(FlatWeights):
             return
         if writes or not self.trainer:
             self.start()
-        assert self.trainer
         self._closed = True
-        self._state = self.trainer.close(keeps_state=True)
+        self.finish(keeps_state=True)
         self.write(skip=() if writes else set(self.trackers))
         self.trackers, self._gradients = [], {}

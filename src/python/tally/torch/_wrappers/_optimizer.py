@@ -239,7 +239,8 @@ def DistributedOptimizer(optimizer: torch.optim.Optimizer, model: Any = None, co
         named_parameters: Horovod's name for ``model``.
         backward_passes_per_step: Horovod's name for ``passes``.
         op: Horovod's reduction, which must be ``Average``.
-        steps: The length of the run, to which the rounds of a strategy are adapted as in ``tally train``.
+        steps: The length of the run, to which the rounds of a strategy are adapted as in ``tally train``.  By default a
+            scheduler's, or the rounds start short and grow.
         **options: ``strategy``, ``exchange``, ``compression``, ``aggregate``, ``output`` and the other options of
             :class:`tally.DistOptimizer`, except ``optimizer``.
 
@@ -256,10 +257,10 @@ def DistributedOptimizer(optimizer: torch.optim.Optimizer, model: Any = None, co
     if not isinstance(passes, int) or passes < 1:
         raise TallyError(f"passes must be a positive integer, not {passes!r}")
     model = named_parameters if model is None else model
-    if (method := Method(options)).updates_weights:
+    if Method(options).updates_weights:
         if overlap:
             raise TallyError("overlap sends gradients during the backward pass, but this strategy sends only in step()")
-        return wrap_local(optimizer, model, comm, {**options, **method.derive(steps)})
+        return wrap_local(optimizer, model, comm, options, steps=steps)
     names = name_parameters(optimizer, model)
     if not any(parameter.requires_grad for parameter in names):
         raise TallyError("the optimizer has no parameter that requires a gradient")

@@ -1,0 +1,1 @@
+"""The rounds of local steps, for the runner and the wrappers alike."""
