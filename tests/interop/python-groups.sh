@@ -29,18 +29,22 @@ recorded() {
     grep -q '"exchange/bytes_sent/1","value":[1-9]' "$work/$1/metrics.jsonl" && [[ -s $work/$1.json ]] || fail "$1 has no records"
     ! grep "tally: WARNING" "$work/out" || fail "the runner warns"
 }
-recorded sparseloco run_length.py "$work/trainers"
 recorded vote unedited.py moving_average
-
-# With SGD, averaging the weights after every step is synchronous training.
-with_full_exit runner 2 --strategy diloco --mix.every 1 --mix.rate 1 --outer sgd --group-size 1 \
-    "$programs/frameworks.py" "$work" "$golden/lm/llama3-rope" zero &&
-    [[ $(grep -c ' passed$' "$work/out") == 8 ]] || fail "$(tail -n 40 "$work/out")"
-
-runner 2 --strategy vote --group 'site=no-such-*' "$programs/failures.py" alone || fail "alone: $(tail -n 20 "$work/out")"
-says "matches no host"
-says "all ranks are in one group"
 
 "$python" -m tally.torch --strategy vote --mix.every 5 "$programs/failures.py" alone >"$work/out" 2>&1 && fail "vote has rounds"
 says "every"
+
+# The long form: each launch imports PyTorch on all its ranks.
+if is_full; then
+    recorded sparseloco run_length.py "$work/trainers"
+
+    # With SGD, averaging the weights after every step is synchronous training.
+    with_full_exit runner 2 --strategy diloco --mix.every 1 --mix.rate 1 --outer sgd --group-size 1 \
+        "$programs/frameworks.py" "$work" "$golden/lm/llama3-rope" zero &&
+        [[ $(grep -c ' passed$' "$work/out") == 8 ]] || fail "$(tail -n 40 "$work/out")"
+
+    runner 2 --strategy vote --group 'site=no-such-*' "$programs/failures.py" alone || fail "alone: $(tail -n 20 "$work/out")"
+    says "matches no host"
+    says "all ranks are in one group"
+fi
 finish
