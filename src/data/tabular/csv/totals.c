@@ -40,7 +40,7 @@ static const tally_column *first_column(const tally_csv_reader *r)
                                                                           : NULL;
 }
 
-/* The schema's total_words are of the first column of training, and older schemas have none. */
+/* The schema's total_words are of the first column of training, and are optional. */
 static bool is_known_category(const tally_csv_reader *r)
 {
     const tally_column *c = first_column(r);

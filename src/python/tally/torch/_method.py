@@ -72,7 +72,8 @@ class Method:
         """Returns ``scales_signs`` for a run that continues a state: its learning rate and moments suit only one scale."""
         if self.scale_signs is not None:
             return self.scales_signs
-        return self.signs and bool(state.get("scales_signs", "strategy" in self.options))  # the default up to release 2.0
+        # A state that does not say has scaled signs only if a strategy chose the vote.
+        return self.signs and bool(state.get("scales_signs", "strategy" in self.options))
 
     def derive(self, steps: int) -> dict[str, str]:
         """Returns the keys that ``tally train`` changes for a run of so many steps; 0: unknown."""

@@ -146,7 +146,7 @@ static const char *value_in(const json_t *options, const char *key)
     return json_object_get(options, key) ? html_text(options, key) : "not given";
 }
 
-/* Other methods may read other files.  A record of Tally 2.0 has no hashes of files. */
+/* Other methods may read other files.  A record need not have hashes of files. */
 static tally_status check_files(const bench_runner *r, const char *folder,
                                 const json_t *record)
 {

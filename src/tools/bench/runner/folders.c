@@ -188,7 +188,7 @@ static tally_status find_state(bench_runner *r, run_state *state)
     }
     if (!r->row->tuning)
         r->row->tuning = json_incref(json_object_get(record, "tuning"));
-    /* A record of Tally 2.0 gets the present hashes, so that later changes are found. */
+    /* A record without hashes gets the present ones, so that later changes are found. */
     return json_object_get(record, "files") ? TALLY_OK : write_record(r, r->result);
 }
 

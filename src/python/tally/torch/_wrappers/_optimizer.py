@@ -219,8 +219,8 @@ def DistributedOptimizer(optimizer: torch.optim.Optimizer, model: Any = None, co
     - To clip, call ``optimizer.synchronize()`` first, after ``scaler.unscale_(optimizer)`` if there is a
       ``GradScaler``.  An earlier in-place change raises an error.  A change through ``.grad.data``, or a
       new ``.grad``, counts as this rank's own gradient.  If one rank overflows, all skip the step.
-    - Every ``strategy`` keeps the optimizer and its learning rate: ``"vote"`` scales its signs to the gradients.  With
-      ``exchange="vote"`` alone, ``.grad`` holds signs, so use a learning rate as for signSGD.  The vote has error
+    - Every method keeps the optimizer and its learning rate: the vote scales its signs to the gradients.  With
+      ``scale_signs=False``, ``.grad`` holds plain signs, so use a learning rate as for signSGD.  The vote has error
       feedback unless it is ``"vote:feedback=0"``.  Embedding tables are compressed separately, to about that scale.
     - Parameters may be tied, unused, frozen or added at any time.  One that no rank used keeps ``.grad = None``.
     - Gradients are sent as float32, or float64 with the plain all-reduce.  Sparse ones raise an error.
