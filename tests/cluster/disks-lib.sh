@@ -33,6 +33,7 @@ start() {
     else
         launcher=(mpirun --host "$hosts" -n "$(wc -w <<<"$1")" --map-by seq "$TALLY")
     fi
+    : >"$work/err"
     "$TALLY" cluster "${launcher[@]}" train "${@:2}" >"$work/out" 2>"$work/err" </dev/null &
     job=$!
 }

@@ -187,7 +187,8 @@ kind=elastic run=$work/disk/mixed
 begin "1 2" --zero --optimizer adam --keep 20
 kind=ordinary
 continues "1 2" 40 80
-cluster exec 1 "$TALLY" launch --elastic --remote-shell false --host 10.77.0.1,10.77.0.2 \
+: >err
+"$TALLY" cluster exec 1 "$TALLY" launch --elastic --remote-shell false --host 10.77.0.1,10.77.0.2 \
     train --resume "$run" --steps 100 2>err >out </dev/null &
 job=$!
 await grep -q "waiting up to\|resumed from" err
