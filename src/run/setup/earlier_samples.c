@@ -24,14 +24,22 @@
 #include "run/data/order.h"
 #include "run/internals.h"
 #include "run/setup/sample_recovery.h"
+#include "train/research/task/task.h"
 
 #include <string.h>
+
+/* The samples of meta-learning are episodes, which draw from all rows. */
+static bool has_fingerprints(const tally_run *run)
+{
+    return tally_source_has_fingerprints(&run->source) &&
+           !tally_spec_provides(&tally_task_family, run->options->task, "episodes");
+}
 
 /* The built-in data sets cannot change. */
 static bool has_record(const tally_run *run)
 {
-    return tally_source_has_fingerprints(&run->source) &&
-           stored_source_has_files(run->options->data) && run_reads_any_row(run);
+    return has_fingerprints(run) && stored_source_has_files(run->options->data) &&
+           run_reads_any_row(run);
 }
 
 /* ---- the files ---- */
@@ -167,7 +175,7 @@ static tally_status compare_samples(const tally_run *run,
     e->relation = is_same && !was_continued  ? SAMPLES_SAME
                   : files == FILES_UNRELATED ? SAMPLES_UNRELATED
                                              : SAMPLES_UNKNOWN;
-    if (!record || !tally_source_has_fingerprints(&run->source)) return TALLY_OK;
+    if (!record || !has_fingerprints(run)) return TALLY_OK;
     TALLY_TRY(tally_split_record_parse(&e->record, record));
     if (!has_record(run) && !(was_continued && files == FILES_IDENTICAL))
         return TALLY_OK;
@@ -291,8 +299,7 @@ tally_status run_describe_samples(const tally_run *run, json_t *description)
     const bool follows_record = e && e->follows_record;
     TALLY_SCOPED_SPLIT_RECORD record = {0};
 
-    if (run->f->source != &run->source || !(follows_record || has_record(run)))
-        return TALLY_OK;
+    if (!run->f->source || !(follows_record || has_record(run))) return TALLY_OK;
     json_t *json = NULL;
 
     if (e)

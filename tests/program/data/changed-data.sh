@@ -100,6 +100,16 @@ same --init-from first.safetensors --data reversed.csv --label kind
 rows 220 | table
 unvalidated --init-from first.safetensors "${data[@]}"
 
+# A task with targets of its own records the rows too, and one with episodes holds out no rows.
+rows 200 | sed '0~3s/c.$/c2/' | table
+first "${data[@]}" --task multitask --validate 0.2
+rows 300 -1 1 | sed '0~3s/c.$/c2/' | table
+second "${data[@]}" --task multitask --validate 0.2
+equal "$(validation loss second)" "$(field validate_loss <out)" "eval of a run with several tasks"
+first "${data[@]}"
+rows 400 | sed '0~3s/c.$/c2/' | table
+second "${data[@]}" --task meta:ways=3,held=0,tasks=20
+
 sparse() { seq "$@" | awk '{ print $1 % 2, $1 ":1", 2000 + $1 % 7 ":0.5" }' >rows.svm; }
 sparse 200
 first --data libsvm:train=rows.svm
