@@ -130,8 +130,9 @@ static tally_status compare_rows(const tally_run *run,
 {
     const tally_split_match *match = &e->match;
 
-    e->split.scores_given =
-        run->like && files != FILES_IDENTICAL && !draws_test_set(run->options->data);
+    e->split.scores_given = run->like && !earlier->has_same_data &&
+                            files != FILES_IDENTICAL &&
+                            !draws_test_set(run->options->data);
     TALLY_TRY(tally_split_match_find(&e->match, &run->source, &e->split));
     const bool is_same =
         match->order == (uint64_t)json_integer_value(json_object_get(record, "order"));

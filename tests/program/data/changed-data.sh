@@ -91,6 +91,15 @@ second "${data[@]}" --test-data test.csv
 equal "$(score samples second)" 20 "the test set"
 expect 8 "has trained on all test samples" train --init-from first "${data[@]}" --test-data trained.csv
 
+# Nor are they if the run's folder has been split anew.
+mkdir sets
+rows 150 | table sets/train.csv
+rows 151 200 | table sets/test.csv
+first --data sets --label kind --validate 0
+rows 21 170 | table sets/train.csv
+{ rows 20 && rows 171 200; } | table sets/test.csv
+equal "$(score samples first)" 30 "eval of the run's folder"
+
 # Without a record, the earlier data tells the split for as long as it is there.
 rows 200 | table
 first "${data[@]}"

@@ -142,7 +142,7 @@ static tally_status write(const tally_run *run, tally_split split,
 
 void cli_evaluation_save(tally_run *run)
 {
-    tally_split split = run->source.test_count ? TALLY_TEST : TALLY_VALIDATE;
+    tally_split split = run->sampler.test_count ? TALLY_TEST : TALLY_VALIDATE;
     tally_evaluation v = {0};
 
     if (!run->folder || !run->crew || run->source.classes > TALLY_CONFUSION_MOST ||
