@@ -14,6 +14,7 @@ import tally
 import tally.torch
 
 FEATURES, CLASSES, BATCH, STEPS, TRAIN = 16, 200, 32, 100, 6000
+LONG_RUN = 10 ** 6  # steps; without a length, the rounds of PyTorch start short and grow
 ROWS = np.fromfile("rows.bin", "f4").reshape(-1, FEATURES + 1)
 X, Y = ROWS[:, :-1].copy(), ROWS[:, -1].astype(int)
 
@@ -61,7 +62,7 @@ def use_pytorch(rate, **options):
     p = zeros()
     model = torch.nn.Linear(FEATURES, CLASSES)
     model.load_state_dict({"weight": torch.from_numpy(p["w"]), "bias": torch.from_numpy(p["b"])})
-    optimizer = tally.torch.DistributedOptimizer(torch.optim.AdamW(model.parameters()), model, **options)
+    optimizer = tally.torch.DistributedOptimizer(torch.optim.AdamW(model.parameters()), model, steps=LONG_RUN, **options)
     for lr, samples in steps(rate):
         optimizer.param_groups[0]["lr"] = lr
         optimizer.zero_grad()
