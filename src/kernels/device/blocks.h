@@ -55,27 +55,34 @@ INLINE uint64_t word_bits(const tally_lanes_mask held[WORD_VECTORS])
                                        << TALLY_SIGN_VALUES;
 }
 
-/* bits and mask <- the signs of the first `count` values of a block, which has zeros after them.  Either
- * may be NULL. */
+/* Of the word that begins at value `at` of a block: set where a value is neither zero nor NaN. */
+INLINE uint64_t nonzero_bits(const tally_real *own, size_t at)
+{
+    tally_lanes_mask nonzero[WORD_VECTORS];
+
+    UNROLLED
+    for (size_t k = 0; k < WORD_VECTORS; k++)
+        nonzero[k] = lanes_magnitude(lanes_get(own, at + k * TALLY_LANES)) > 0;
+    return word_bits(nonzero);
+}
+
+/* bits and mask <- the signs of the first `count` values of a block, which has zeros after them.  The
+ * mask may be NULL. */
 INLINE void pack_block(const tally_real *own, size_t count, uint64_t *bits,
                        uint64_t *mask)
 {
     WORDS_UNROLLED
     for (size_t w = 0; w < BLOCK_WORDS; w++) {
-        tally_lanes_mask negative[WORD_VECTORS], nonzero[WORD_VECTORS];
+        tally_lanes_mask negative[WORD_VECTORS];
 
         if (w * WORD >= count) break;
         UNROLLED
-        for (size_t k = 0; k < WORD_VECTORS; k++) {
-            const tally_lanes x = lanes_get(own, w * WORD + k * TALLY_LANES);
+        for (size_t k = 0; k < WORD_VECTORS; k++)
+            negative[k] = lanes_get(own, w * WORD + k * TALLY_LANES) < 0;
+        const uint64_t minus = word_bits(negative),
+                       signs = mask ? nonzero_bits(own, w * WORD) : 0;
 
-            negative[k] = x < 0;
-            nonzero[k] = lanes_magnitude(x) > 0;
-        }
-        const uint64_t minus = bits ? word_bits(negative) : 0,
-                       signs = mask ? word_bits(nonzero) : 0;
-
-        if (THREAD == 0 && bits) bits[w] = minus;
+        if (THREAD == 0) bits[w] = minus;
         if (THREAD == 0 && mask) mask[w] = signs;
     }
 }

@@ -87,7 +87,8 @@ typedef struct sign_feedback_arguments {
     device_tensors tensors;
     tally_span span;              /* begins at a multiple of 64 */
     tally_real *residual, *scale; /* e and c */
-    uint64_t *bits, *mask;        /* s < 0 and s != 0; NULL: no vote; no mask */
+    /* s < 0 and s != 0.  The mask may be NULL, and without a residual also the bits. */
+    uint64_t *bits, *mask;
     tally_real gain, lead, size, limit, growth;
     /* Each may be NULL.  The bits of v != 0, without NaN; and a flag that is raised for each
      * KERNEL_FLAG_WORDS of them in which one is clear. */

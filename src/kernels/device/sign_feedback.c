@@ -58,6 +58,20 @@ INLINE tally_lanes cast_votes(const sign_feedback_arguments *f, tally_lanes v,
     return vote;
 }
 
+/* Of the word that begins at value `at` of v, which has the `count` coordinates from `first` on. */
+INLINE void mark_nonzeros(const sign_feedback_arguments *f, size_t first, size_t count,
+                          const tally_real *v, size_t at)
+{
+    if (!f->nonzero) return;
+    const size_t word = (first + at) / WORD;
+    const uint64_t bits = nonzero_bits(v, at),
+                   all = ~(uint64_t)0 >> (WORD - least(count - at, WORD));
+
+    if (THREAD != 0) return;
+    f->nonzero[word] = bits;
+    if (f->has_zeros && bits != all) f->has_zeros[word / KERNEL_FLAG_WORDS] = 1;
+}
+
 /* v: the `count` coordinates from `first` on.  All loads precede the first store. */
 INLINE void vote_on_block(const sign_feedback_arguments *f, size_t first, size_t count,
                           tally_real *v)
@@ -76,11 +90,13 @@ INLINE void vote_on_block(const sign_feedback_arguments *f, size_t first, size_t
     for (size_t w = 0; w < BLOCK_WORDS; w++)
         scales[w] = w * WORD < count ? f->scale[word + w] : 0;
     WORDS_UNROLLED
-    for (size_t w = 0; w < BLOCK_WORDS; w++)
-        if (w * WORD < count)
-            scales[w] = next_scale(f, scales[w],
-                                   sum_usable(v, w * WORD) /
-                                       (tally_real)least(count - w * WORD, WORD));
+    for (size_t w = 0; w < BLOCK_WORDS; w++) {
+        if (w * WORD >= count) continue;
+        mark_nonzeros(f, first, count, v, w * WORD);
+        scales[w] = next_scale(f, scales[w],
+                               sum_usable(v, w * WORD) /
+                                   (tally_real)least(count - w * WORD, WORD));
+    }
     WORDS_UNROLLED
     for (size_t w = 0; w < BLOCK_WORDS; w++) {
         tally_lanes_mask negative[WORD_VECTORS], nonzero[WORD_VECTORS];
@@ -106,19 +122,17 @@ INLINE void vote_on_block(const sign_feedback_arguments *f, size_t first, size_t
     }
 }
 
-INLINE void mark_nonzeros(const sign_feedback_arguments *f, size_t first, size_t count,
+/* The same without error feedback, or without a vote. */
+INLINE void mark_and_pack(const sign_feedback_arguments *f, size_t first, size_t count,
                           const tally_real *v)
 {
     const size_t word = first / WORD;
 
-    pack_block(v, count, nullptr, f->nonzero + word);
-    if (THREAD != 0 || !f->has_zeros) return;
-    for (size_t w = 0; w * WORD < count; w++) {
-        const uint64_t all = ~(uint64_t)0 >> (WORD - least(count - w * WORD, WORD));
-
-        if (f->nonzero[word + w] != all)
-            f->has_zeros[(word + w) / KERNEL_FLAG_WORDS] = 1;
-    }
+    WORDS_UNROLLED
+    for (size_t at = 0; at < BLOCK; at += WORD)
+        if (at < count) mark_nonzeros(f, first, count, v, at);
+    if (f->bits)
+        pack_block(v, count, f->bits + word, f->mask ? f->mask + word : nullptr);
 }
 
 KERNEL_FUNCTION kernel_sign_feedback(const void *arguments, size_t first, size_t end)
@@ -131,11 +145,8 @@ KERNEL_FUNCTION kernel_sign_feedback(const void *arguments, size_t first, size_t
         OWN_BLOCK(v);
 
         read_block(&f.tensors, start, count, v);
-        if (f.nonzero) mark_nonzeros(&f, start, count, v);
-        if (!f.bits) continue;
         if (!f.residual)
-            pack_block(v, count, f.bits + start / WORD,
-                       f.mask ? f.mask + start / WORD : nullptr);
+            mark_and_pack(&f, start, count, v);
         else if (count == BLOCK)
             vote_on_block(&f, start, BLOCK, v);
         else
