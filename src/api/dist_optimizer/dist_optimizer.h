@@ -75,6 +75,9 @@ tally_status dist_copy_gradient(const tally_dist_optimizer *o, double factor,
                                 tally_real *g, tally_listener listener,
                                 tally_score *score);
 
+/* Gives synchronous steps the zero mask that the run's exchange needs now.  Collective. */
+tally_status dist_open_zeros(tally_dist_optimizer *o);
+
 static inline size_t dist_vector_bytes(const tally_dist_optimizer *o)
 {
     return o->objective.layout.length * sizeof(tally_real);

@@ -88,7 +88,9 @@ static tally_status adopt_method(tally_dist_optimizer *o, const void *bytes,
 
     describe(o, &state);
     TALLY_TRY(tally_program_state_adopt(&state, o->comm, bytes, size, &has_changed));
-    return has_changed ? tally_agree(o->comm, run_reopen_method(&o->run)) : TALLY_OK;
+    if (!has_changed) return TALLY_OK;
+    TALLY_TRY(tally_agree(o->comm, run_reopen_method(&o->run)));
+    return dist_open_zeros(o);
 }
 
 /* Each rank's weights are those of its stored group.  Without that key, groups went by rank numbers. */

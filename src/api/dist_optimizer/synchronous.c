@@ -46,6 +46,13 @@ static tally_status after_step(tally_run *run, const tally_score *score, double 
     return o->finishing ? TALLY_OK : coroutine_yield(&o->trainer);
 }
 
+tally_status dist_open_zeros(tally_dist_optimizer *o)
+{
+    zero_mask_close(&o->zeros);
+    if (o->run.mix.ops->mix) return TALLY_OK;
+    return tally_agree(o->run.comm, zero_mask_open(&o->zeros, &o->run.exchange));
+}
+
 static tally_status open(tally_dist_optimizer *o)
 {
     if (o->run.rule.ops->asks)
@@ -61,8 +68,7 @@ static tally_status open(tally_dist_optimizer *o)
     run_settings(&o->run)->resolved->census = 0; /* gradient checks every value */
     o->ops.gradient = gradient;
     o->run.after_step = after_step;
-    if (o->run.mix.ops->mix) return TALLY_OK;
-    return tally_agree(o->run.comm, zero_mask_open(&o->zeros, &o->run.exchange));
+    return dist_open_zeros(o);
 }
 
 /* Differences of rounding, from the program's own changes of w, are removed. */

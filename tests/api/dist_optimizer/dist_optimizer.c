@@ -239,6 +239,32 @@ Test(dist_optimizer, resumes_with_its_stored_options)
                                (void *)resumed[i]));
 }
 
+/* zero=plus moves a weight without a gradient, so it has no zero mask. */
+static tally_status resume_without_mask(tally_comm *c, void *)
+{
+    tally_real w[LENGTH], g[LENGTH] = {};
+    tally_dist_optimizer *o;
+    void *bytes;
+    size_t size;
+
+    expect_ok(open_optimizer(&o, c, (options){"exchange", "vote:zero=plus"}, w));
+    expect_ok(tally_dist_optimizer_save(o, &bytes, &size));
+    tally_dist_optimizer_close(o);
+    expect_ok(open_optimizer(&o, c, (options){"exchange", "vote"}, w));
+    expect_ok(tally_dist_optimizer_restore(o, bytes, size));
+    expect_ok(tally_dist_optimizer_step(o, lr, g, w));
+    cr_expect(w[0] < 0);
+    expect_ok(tally_dist_optimizer_finish(o, w));
+    tally_dist_optimizer_close(o);
+    free(bytes);
+    return TALLY_OK;
+}
+
+Test(dist_optimizer, resumes_with_its_stored_vote_on_zeros)
+{
+    expect_ok(tally_launch("sim:ranks=3", resume_without_mask, NULL));
+}
+
 /* ---- one model ---- */
 
 static tally_status drift_apart(tally_comm *c, void *how)
