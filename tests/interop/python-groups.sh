@@ -6,6 +6,8 @@
 use_pytorch_2
 use_package
 programs=$root/tests/python/backend
+launch_seconds=1500 # four ranks wait for each other thousands of times; the long programs limit each case themselves
+MPIEXEC=${MPIEXEC/--timeout 300/--timeout $launch_seconds}
 
 says() { grep -q -- "$1" "$work/out" || fail "expected \"$1\" in: $(tail -n 20 "$work/out")"; }
 

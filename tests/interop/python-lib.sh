@@ -23,10 +23,11 @@ with_full_exit() { TALLY_TEST_QUICK_PYTHON=0 "$@"; }
 
 # captured COMMAND...: $work/out gets its standard output, and then its standard error.  In one stream, mpirun may put
 # a message into the middle of a line.  While the command runs, its standard error is in $work/out.stderr.
+# $launch_seconds replaces its time limit.
 captured() {
     local code=0
 
-    timeout 300 "$@" >"$work/out" 2>"$work/out.stderr" || code=$?
+    timeout "${launch_seconds:-300}" "$@" >"$work/out" 2>"$work/out.stderr" || code=$?
     cat "$work/out.stderr" >>"$work/out"
     return "$code"
 }

@@ -6,6 +6,7 @@ runner's strategy themselves.
 
 import contextlib
 import copy
+import faulthandler
 import gc
 import io
 import math
@@ -511,6 +512,7 @@ def test_copy_and_refusals():
 
 for name, case in list(globals().items()):
     if name.startswith("test_") and name in (sys.argv[2:] or [name]):
+        faulthandler.dump_traceback_later(300, exit=True)  # a hang
         case()
         if RANK == 0:
             print(name, "passed", flush=True)

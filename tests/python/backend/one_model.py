@@ -8,6 +8,7 @@ import concurrent.futures
 import contextlib
 import copy
 import datetime
+import faulthandler
 import gc
 import io
 import itertools
@@ -538,9 +539,10 @@ def test_habits_of_fsdp() -> None:
 def test_each_shard_waits_for_the_stream_that_wrote_it() -> None:
     use("--strategy allreduce")
     loss, streams = fsdp()(X).sum(), [mock.Mock(), mock.Mock()]
-    with mock.patch.object(_staging, "current_stream", side_effect=streams):
+    with mock.patch.object(_staging, "current_stream", side_effect=streams), \
+            mock.patch.object(_staging, "use_side_stream", return_value=None):  # that of the thread that sends
         loss.backward()
-    assert all(stream.record_event.return_value.wait.called for stream in streams)
+    assert all(stream.record_event.return_value.synchronize.called for stream in streams)  # the shards are in host memory
 
 
 def test_an_offloaded_gradient_is_awaited() -> None:
@@ -624,6 +626,7 @@ def test_violations_name_their_cause() -> None:
 
 for name, case in list(globals().items()):
     if name.startswith("test_") and name in (sys.argv[2:] or [name]):
+        faulthandler.dump_traceback_later(300, exit=True)  # a hang
         case()
         if RANK == 0:
             print(name, "passed", flush=True)
