@@ -157,6 +157,18 @@ def test_all_ways_to_optimize_give_the_same_weights() -> None:
             expect_merged(model.eval())
 
 
+def test_an_optimizer_with_many_passes_in_its_first_step() -> None:
+    def closure() -> Tensor:
+        model.zero_grad()
+        (loss := (model(X) - 1).square().mean()).backward()
+        return loss
+
+    use(STRATEGIES[0])
+    model = ddp()
+    torch.optim.LBFGS(model.parameters(), 0.1, max_iter=10).step(closure)
+    expect_merged(model.eval())
+
+
 def test_added_frozen_and_rewrapped_parameters_lose_no_work() -> None:
     for flags in STRATEGIES:
         use(flags)

@@ -88,6 +88,11 @@ def compare_weights(exchanged: Sequence[Replica], groups: Groups, checks: Checks
 
 # ---- every trained parameter has rounds ----
 
+def _is_followed(replica: Replica) -> bool:
+    """It has rounds from the start of its first step, in which L-BFGS changes it many times."""
+    return replica.is_exchanged or replica.rounds is not None
+
+
 class UpdateCheck:
     """Finds parameters that keep changing outside of any rounds.  One that then gets a gradient may be trained."""
 
@@ -101,7 +106,7 @@ class UpdateCheck:
         if self._passes & (self._passes - 1) and self._passes % 64 or is_capturing() or not self._checks.enabled:
             return
         for replica in _replicas.everything():
-            if replica.is_exchanged or is_renormalized(replica.parameter) or not replica.parameter.requires_grad:
+            if _is_followed(replica) or is_renormalized(replica.parameter) or not replica.parameter.requires_grad:
                 continue
             norms = self._norms.setdefault(replica, set())
             if len(norms) <= _SUSPICIONS:
@@ -111,7 +116,7 @@ class UpdateCheck:
 
     def _report(self, parameter: Tensor) -> None:
         for replica in _replicas.find([parameter]):
-            if not replica.is_exchanged:
+            if not _is_followed(replica):
                 self._checks.refuse(f"{replica.name} gets gradients and is changed, but not by a torch.optim.Optimizer that has it or "
                                     "a copy of the same shape, so under local steps each group would train it alone: "
                                     "use --strategy allreduce")
