@@ -214,6 +214,16 @@ def test_edits_are_no_update() -> None:
         assert (weights(model) == 0.25).all() and (weights(model.eval()) == 0.25).all(), (flags, create, steps)
 
 
+def test_rounds_restart_in_inference_mode() -> None:
+    for flags in STRATEGIES:
+        use(flags)
+        model = train(ddp(), 3)
+        model.module.a.data.mul_(0.5)
+        with torch.inference_mode():
+            model.eval()
+        expect_merged(train(model.train(), 6).eval())
+
+
 def test_all_groups_prune_the_same_weights() -> None:
     use(STRATEGIES[0])
     model = train(ddp(), 3)

@@ -56,8 +56,9 @@ class FlatWeights:
     def __init__(self, shapes: Mapping[str, Sequence[int]], comm: Comm, options: Mapping[str, Any], pinned: bool = False) -> None:
         self._shapes, self._comm, self._options = shapes, comm, options
         sizes = [math.prod(shape) for shape in shapes.values()]
-        self.weights = torch.zeros(sum(sizes), dtype=REAL_DTYPE, device="cpu", pin_memory=pinned)
-        self.parts = self.weights.split(sizes)
+        with torch.inference_mode(False):  # a merge before an evaluation may restart the trainer
+            self.weights = torch.zeros(sum(sizes), dtype=REAL_DTYPE, device="cpu", pin_memory=pinned)
+            self.parts = self.weights.split(sizes)
         self.trainer: FlatOptimizer | None = None
         self._state: bytes | None = None
 
