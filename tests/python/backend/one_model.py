@@ -370,6 +370,17 @@ def test_rank_0_alone_saves_the_weights_of_the_last_round() -> None:
     assert torch.equal(weights(train(model, 4)), weights(train(ddp(), 17)))
 
 
+def test_rank_0_alone_evaluates_other_weights_and_restores_its_backup() -> None:
+    use(STRATEGIES[0])
+    model = train(ddp(), 8)
+    if RANK == 0:
+        backup = copy.deepcopy(model.state_dict())
+        model.module.a.data.mul_(0.5)
+        model.eval()
+        model.load_state_dict(backup)
+    assert torch.equal(weights(train(model.train(), 8)), weights(train(ddp(), 16)))
+
+
 def test_a_backward_pass_in_another_thread_repeats_the_forward_pass() -> None:
     use(STRATEGIES[0])
     model = fully_shard(nn.Sequential(fsdp()), mesh=MESH)

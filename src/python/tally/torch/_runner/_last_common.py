@@ -18,11 +18,11 @@ class LastCommon:
 
     def __init__(self) -> None:
         self._common: list[torch.Tensor] = []
-        self._own: list[torch.Tensor] = []  # while the model has the common ones
+        self._own: list[torch.Tensor] = []  # while the model or a backup of the program may have the common ones
 
     def keep(self, weights: Sequence[Weight]) -> None:
         """All groups have these values now."""
-        self._common = [values.to("cpu", copy=True) for values in _model_values(weights)]
+        self._common, self._own = [values.to("cpu", copy=True) for values in _model_values(weights)], []
 
     def lend(self, weights: Sequence[Weight]) -> bool:
         """Puts them into the model, and returns whether there are any."""
@@ -31,11 +31,15 @@ class LastCommon:
             values.copy_(common)
         return bool(self._own)
 
-    def take_back(self, weights: Sequence[Weight]) -> None:
-        """Undoes :meth:`lend`, except in a tensor that the program has changed since."""
+    def take_back(self, weights: Sequence[Weight], is_final: bool) -> None:
+        """Undoes :meth:`lend`, except in a tensor that the program has changed since.
+
+        Until the final call the program may restore the lent values, as after it has evaluated a moving average.
+        """
         if not self._own:
             return
         for values, common, own in zip(_model_values(weights), self._common, self._own):
             if torch.equal(values.cpu(), common):
                 values.copy_(own)
-        self._own = []
+        if is_final:
+            self._own = []

@@ -69,7 +69,7 @@ class LocalSteps:
     def before_step(self, optimizer: Optimizer, replicas: list[Replica], strategy: Strategy, taken: int) -> None:
         """Gives rounds to the parameters of a step, which the optimizer has updated so many times.  Collective."""
         _invariants.check_no_graph_capture(self._checks)
-        self._take_back()
+        self._take_back(is_final=True)
         earlier = next(iter(_rounds_of(replicas)), None)
         states = [self.loaded.pop(o) for o in list(self.loaded) if o is optimizer or o.param_groups is optimizer.param_groups]
         saved = max(states, key=len, default=None)  # a wrapper leaves loading to the optimizer inside it
@@ -90,7 +90,7 @@ class LocalSteps:
 
     def before_training(self) -> None:
         """Precedes a forward pass that records gradients."""
-        self._take_back()
+        self._take_back(is_final=True)
         self.pauses.before_training()
 
     def after_step(self, replicas: list[Replica], began: int) -> None:
@@ -212,9 +212,9 @@ class LocalSteps:
 
     # ---- one common model ----
 
-    def _take_back(self) -> None:
+    def _take_back(self, is_final: bool = False) -> None:
         for rounds in self._all:
-            rounds.take_back()
+            rounds.take_back(is_final)
 
     def _merge(self, chosen: list[GroupRounds]) -> None:
         for rounds in chosen:

@@ -111,7 +111,7 @@ class GroupRounds(Rounds[Replica, Strategy]):
 
     def merge(self) -> None:
         """Ends the round like the last one of ``tally train``: all groups get the same weights, with the work of all."""
-        self.take_back()
+        self.take_back(is_final=True)
         if self._merge():
             self._restart()
         self._keep_common()
@@ -127,9 +127,9 @@ class GroupRounds(Rounds[Replica, Strategy]):
             return False
         return self._common.lend(self.weights)
 
-    def take_back(self) -> None:
+    def take_back(self, is_final: bool) -> None:
         """Gives the model this group's weights again."""
-        self._common.take_back(self.weights)
+        self._common.take_back(self.weights, is_final)
 
     # ---- the end ----
 
