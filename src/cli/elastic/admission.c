@@ -243,7 +243,7 @@ static bool has_later_checkpoint(const host *a, const host *b)
 /* The files of single ranks that a host has of the checkpoint to resume; NULL if it lacks that one. */
 static const json_t *parts_on(const host_table *t, const host *h, const host *newest)
 {
-    if (h->state != HOST_READY) return NULL;
+    if (h->state != HOST_READY || !newest) return NULL;
     if (t->goes_back) return json_object_get(h->hello, "named_parts");
     return has_later_checkpoint(newest, h) ? NULL : json_object_get(h->hello, "parts");
 }

@@ -67,7 +67,7 @@ static tally_status set_aside_later(const resume_choice *c)
 {
     const char *folder = c->request->folder;
     const chosen_checkpoint *chosen = &c->checkpoint;
-    uint64_t saved;
+    uint64_t saved = 0;
 
     choice_report_skipped(c);
     TALLY_TRY(tally_lock_check_launch(folder));
@@ -113,7 +113,7 @@ static tally_status measure_metrics(const keeper *k, metrics_extent *extent)
 {
     const resume_choice *c = &k->choice;
     const disk_state *own = &c->states[k->disks.keepers->rank];
-    uint64_t saved;
+    uint64_t saved = 0;
     char name[32];
 
     TALLY_TRY(find_saved(k->disks.path, &saved));
