@@ -7,6 +7,7 @@
 . "$(dirname "$0")/python-lib.sh"
 use_pytorch_2
 use_package
+MPIEXEC=${MPIEXEC/--timeout 300/--timeout 1500} # train.py limits each loop itself
 
 loops=(17 23 73 84 159) # batch norm on one rank, copied and discarded gradients, a table, spikes, overflows, a rollback
 [[ -z ${TALLY_TEST_FULL:-} ]] || loops=(0-199)
