@@ -5,31 +5,23 @@
 
 #include "run/resume/branches.h"
 
-#include "base/allocation.h"
-#include "comm/collective/blocking.h"
-#include "comm/comm.h"
-#include "run/checkpoint/description.h"
+#include "comm/collective/butterfly/merge.h"
 #include "run/checkpoint/rewind/rewind.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
-/* On the source of the manifest: clears the flag of each disk whose newest checkpoint it knows.  What
- * this elastic job has lost with a host is no branch either. */
-static tally_status clear_known(const resume_choice *c, bool *is_other)
+/* What this elastic job has lost with a host is no branch. */
+static bool has_other_branch(const resume_choice *c)
 {
-    json_auto_t *description = NULL;
+    const checkpoint_origin newest = c->own.newest;
 
-    TALLY_TRY(tally_description_find(&description, c->request->folder));
-    for (int disk = 0; disk < c->search.disks->count; disk++) {
-        const checkpoint_origin newest = c->states[disk].newest;
-
-        if (inventory_find(&c->search.own, newest.id, false) ||
-            lineage_includes(description, newest) ||
-            supervision_has_launched(newest.job))
-            is_other[disk] = false;
-    }
-    return TALLY_OK;
+    if (!newest.id || inventory_find(&c->search.own, c->checkpoint.id, false))
+        return false;
+    for (int k = 0; k < INVENTORY_FOLDERS; k++)
+        if (c->source_state.ids[k] == newest.id) return false;
+    return !lineage_includes(c->lineage, newest) &&
+           !supervision_has_launched(newest.job);
 }
 
 static tally_status set_aside(const char *folder, uint64_t step)
@@ -44,20 +36,11 @@ static tally_status set_aside(const char *folder, uint64_t step)
 tally_status branches_set_aside(resume_choice *c, bool *is_other)
 {
     tally_comm *keepers = c->search.disks->keepers;
-    const checkpoint_origin newest = c->states[keepers->rank].newest;
-    TALLY_SCOPED bool *others = NULL;
-    bool has_changed = false;
+    uint64_t has_changed = *is_other = has_other_branch(c);
 
-    *is_other = newest.id && !inventory_find(&c->search.own, c->checkpoint.id, false);
-    TALLY_TRY(tally_gather_new(keepers, is_other, sizeof *is_other, &others));
-    TALLY_TRY(tally_agree(keepers, keepers->rank == c->source ? clear_known(c, others)
-                                                              : TALLY_OK));
-    TALLY_TRY(comm_broadcast(keepers, c->source, others,
-                             (size_t)keepers->size * sizeof *others));
-    *is_other = others[keepers->rank];
-    TALLY_TRY(tally_agree(
-        keepers, *is_other ? set_aside(c->request->folder, newest.step) : TALLY_OK));
-    for (int disk = 0; disk < keepers->size; disk++)
-        has_changed |= others[disk];
+    TALLY_TRY(tally_agree(keepers,
+                          *is_other ? set_aside(c->request->folder, c->own.newest.step)
+                                    : TALLY_OK));
+    TALLY_TRY(tally_merge_max(keepers, &has_changed));
     return has_changed ? choice_make(c) : TALLY_OK;
 }

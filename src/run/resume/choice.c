@@ -9,13 +9,15 @@
 
 #include "run/resume/choice.h"
 
-#include "base/scalar.h"
+#include "base/allocation.h"
 #include "base/system/directory.h"
 #include "comm/collective/blocking.h"
+#include "comm/collective/records/fold.h"
 #include "comm/comm.h"
 #include "plan/request/settings.h"
 #include "run/checkpoint/description.h"
 #include "run/checkpoint/rewind/rewind.h"
+#include "run/resume/records.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -43,41 +45,51 @@ static tally_status read_disk(const resume_request *q, inventory *own,
     state->keep = tally_description_count(description, "keep");
     state->newest_step = own->newest_step;
     state->unreadable_step = own->unreadable_step;
-    for (int k = INVENTORY_BEST + 1; k < INVENTORY_FOLDERS && !state->newest.id; k++) {
+    for (int k = INVENTORY_BEST + 1; k < INVENTORY_FOLDERS; k++) {
         const held_folder *f = &own->folders[k];
 
-        state->newest = (checkpoint_origin){f->id, f->job, f->step};
+        state->ids[k] = f->id;
+        if (!state->newest.id)
+            state->newest = (checkpoint_origin){f->id, f->job, f->step};
     }
     return TALLY_OK;
 }
 
-/* The disk with the newest checkpoint, complete or not. */
-static const disk_state *find_newest(const resume_choice *c)
+static bool has_newer_checkpoint(const disk_state *a, const disk_state *b)
 {
-    const disk_state *newest = c->states;
+    if (!a->newest.id || !b->newest.id) return a->newest.id;
+    return a->newest.step != b->newest.step ? a->newest.step > b->newest.step
+                                            : a->jobs > b->jobs;
+}
 
-    for (int disk = 1; disk < c->search.disks->count; disk++) {
-        const disk_state *s = &c->states[disk];
+static disks_summary summarize(const disk_state *states, int count)
+{
+    disks_summary summary = {states[0], states[0]};
 
-        if (s->newest.id &&
-            (!newest->newest.id || s->newest.step > newest->newest.step ||
-             (s->newest.step == newest->newest.step && s->jobs > newest->jobs)))
-            newest = s;
+    for (int disk = 1; disk < count; disk++) {
+        const disk_state *state = &states[disk];
+
+        summary.differ |= state->newest.id != states[0].newest.id;
+        if (has_newer_checkpoint(state, &summary.newest)) summary.newest = *state;
+        if (state->newest_step <= summary.furthest.newest_step) continue;
+        summary.furthest = *state;
+        summary.furthest_disk = disk;
     }
-    return newest;
+    return summary;
 }
 
 static tally_status read_disks(resume_choice *c)
 {
     tally_comm *keepers = c->search.disks->keepers;
+    const disk_state *newest = &c->summary.newest;
     inventory *own = &c->search.own;
-    disk_state state = {0};
 
-    TALLY_TRY(tally_agree(keepers, read_disk(c->request, own, &state)));
-    TALLY_TRY(tally_gather_new(keepers, &state, sizeof state, &c->states));
-    const disk_state *newest = find_newest(c);
-
-    own->is_stale = newest->newest.id && state.jobs < newest->jobs &&
+    c->own = (disk_state){0};
+    TALLY_TRY(tally_agree(keepers, read_disk(c->request, own, &c->own)));
+    TALLY_TRY(tally_gather_to_root(keepers, &c->own, sizeof c->own, &c->states));
+    if (c->states) c->summary = summarize(c->states, keepers->size);
+    TALLY_TRY(comm_broadcast(keepers, 0, &c->summary, sizeof c->summary));
+    own->is_stale = newest->newest.id && c->own.jobs < newest->jobs &&
                     !inventory_find(own, newest->newest.id, false);
     return search_gather(&c->search);
 }
@@ -88,7 +100,7 @@ static tally_status read_disks(resume_choice *c)
 bool choice_expects_incomplete(const resume_choice *c)
 {
     const supervision *s = &c->request->supervisor;
-    const checkpoint_origin newest = find_newest(c)->newest;
+    const checkpoint_origin newest = c->summary.newest.newest;
 
     return s->has_trained ||
            (s->saved && (newest.step == s->saved || lineage_is_elastic(newest.job)));
@@ -101,7 +113,7 @@ static tally_status find_checkpoint(resume_choice *c)
     search_terms whole = {.max_step = UINT64_MAX};
 
     if (!choice_expects_incomplete(c))
-        whole.min_step = find_newest(c)->newest.step;
+        whole.min_step = c->summary.newest.newest.step;
     else if (!s->awaits_host)
         whole.min_step = s->saved;
     if (s->awaits_host || choice_expects_incomplete(c))
@@ -132,18 +144,43 @@ static int find_source(const resume_choice *c)
     return source;
 }
 
-/* ---- refusals ---- */
-
-/* The first disk with the highest step, whatever the state of that checkpoint. */
-static int find_furthest(const resume_choice *c)
+static tally_status print_lineage(const char *folder, tally_strbuf *text)
 {
-    int furthest = 0;
+    json_auto_t *description = NULL;
 
-    for (int disk = 1; disk < c->search.disks->count; disk++)
-        if (c->states[disk].newest_step > c->states[furthest].newest_step)
-            furthest = disk;
-    return furthest;
+    TALLY_TRY(tally_description_find(&description, folder));
+    json_auto_t *lineage = json_pack(
+        "{s:O*, s:O*}", LINEAGE_JOB_KEY, json_object_get(description, LINEAGE_JOB_KEY),
+        TALLY_RESUMES_KEY, json_object_get(description, TALLY_RESUMES_KEY));
+    TALLY_SCOPED char *printed = json_dumps(lineage, JSON_COMPACT);
+
+    if (!printed) return TALLY_FAIL(MEMORY, "no memory for the manifest of %s", folder);
+    tally_strbuf_add_text(text, printed);
+    return tally_strbuf_status(text);
 }
+
+/* Tells all disks the source, and what they need to compare themselves with it. */
+static tally_status share_source(resume_choice *c)
+{
+    tally_comm *keepers = c->search.disks->keepers;
+    TALLY_SCOPED_STRBUF text = {0};
+
+    if (c->states) c->source = find_source(c);
+    TALLY_TRY(comm_broadcast(keepers, 0, &c->source, sizeof c->source));
+    c->source_state = c->own;
+    TALLY_TRY(
+        comm_broadcast(keepers, c->source, &c->source_state, sizeof c->source_state));
+    TALLY_TRY(tally_agree(keepers, keepers->rank == c->source
+                                       ? print_lineage(c->request->folder, &text)
+                                       : TALLY_OK));
+    TALLY_TRY(records_broadcast(keepers, c->source, &text));
+    c->lineage = json_loads(tally_strbuf_text(&text).at, 0, NULL);
+    return tally_agree(keepers, c->lineage
+                                    ? TALLY_OK
+                                    : TALLY_FAIL(MEMORY, "no memory for a manifest"));
+}
+
+/* ---- refusals ---- */
 
 static tally_status fail_incomplete(const char *folder, uint64_t step,
                                     const char *cause)
@@ -183,12 +220,11 @@ static tally_status refuse(const resume_choice *c, uint64_t missing)
 {
     const resume_request *q = c->request;
     tally_comm *keepers = c->search.disks->keepers;
-    const int furthest = find_furthest(c);
-    const uint64_t step = c->states[furthest].newest_step;
+    const uint64_t step = c->summary.furthest.newest_step;
 
     if (!step) return choice_refuse_empty(keepers, q);
     supervision_report(&q->supervisor, "incomplete", 0);
-    return tally_agree(keepers, keepers->rank == furthest
+    return tally_agree(keepers, keepers->rank == c->summary.furthest_disk
                                     ? name_missing_file(q->folder, step, missing)
                                     : TALLY_OK);
 }
@@ -198,21 +234,17 @@ static tally_status refuse(const resume_choice *c, uint64_t missing)
 static bool lacks_checkpoint(const resume_choice *c)
 {
     const supervision *s = &c->request->supervisor;
-    bool differs = false;
 
     if (c->checkpoint.id) return false;
     if (choice_expects_incomplete(c)) return s->saved > 0;
-    if (s->launch) return s->saved || c->states[find_furthest(c)].newest_step > 0;
-    for (int disk = 1; disk < c->search.disks->count; disk++)
-        differs |= c->states[disk].newest.id != c->states[0].newest.id;
-    return differs;
+    return s->launch ? s->saved || c->summary.furthest.newest_step : c->summary.differ;
 }
 
 /* What gave an I/O error may be intact, so only a copy on another disk can replace it. */
 static tally_status check_readable(const resume_choice *c)
 {
     tally_comm *keepers = c->search.disks->keepers;
-    const uint64_t step = c->states[keepers->rank].unreadable_step;
+    const uint64_t step = c->own.unreadable_step;
 
     return tally_agree(keepers,
                        step > c->checkpoint.step
@@ -224,7 +256,7 @@ static tally_status check_readable(const resume_choice *c)
 static uint64_t find_missing(const resume_choice *c)
 {
     const inventory *all = c->search.all;
-    const int furthest = find_furthest(c);
+    const int furthest = c->summary.furthest_disk;
 
     return inventory_find_missing(all, c->search.disks->count,
                                   &all[furthest].folders[INVENTORY_BEST + 1], false,
@@ -242,8 +274,7 @@ tally_status choice_make(resume_choice *c)
 
     TALLY_TRY(find_checkpoint(c));
     if (c->request->step) c->checkpoint.best_id = 0;
-    if (c->search.all) c->source = find_source(c);
-    TALLY_TRY(comm_broadcast(keepers, 0, &c->source, sizeof c->source));
+    TALLY_TRY(share_source(c));
     if (c->request->names_checkpoint) return TALLY_OK;
     TALLY_TRY(check_readable(c));
     if (!lacks_checkpoint(c)) return TALLY_OK;
@@ -253,7 +284,7 @@ tally_status choice_make(resume_choice *c)
 
 void choice_report_skipped(const resume_choice *c)
 {
-    const disk_state *furthest = &c->states[find_furthest(c)];
+    const disk_state *furthest = &c->summary.furthest;
 
     if (c->search.disks->keepers->rank == 0 &&
         furthest->newest_step > c->checkpoint.step &&
@@ -268,5 +299,7 @@ void choice_close(resume_choice *c)
 {
     search_close(&c->search);
     free(c->states);
+    json_decref(c->lineage);
     c->states = NULL;
+    c->lineage = NULL;
 }

@@ -21,18 +21,32 @@ typedef struct disk_state {
     uint64_t rewinds, keep;
     job_start last_job; /* the one that has written its description */
     bool has_manifest;
-    checkpoint_origin newest; /* of those with an intact manifest */
-    uint64_t newest_step;     /* of all */
+    uint64_t ids[INVENTORY_FOLDERS]; /* of its newest checkpoints; 0: none */
+    checkpoint_origin newest;        /* of those with an intact manifest */
+    uint64_t newest_step;            /* of all */
     uint64_t unreadable_step;
 } disk_state;
+
+/* What disk 0 tells the others, so that the traffic grows only linearly with the disks. */
+typedef struct disks_summary {
+    disk_state newest; /* of the disk with the newest intact manifest */
+    disk_state
+        furthest; /* of the first one with the highest step, whatever its state */
+    int furthest_disk;
+    bool differ; /* in their newest checkpoints */
+} disks_summary;
 
 /* Starts as {request, {disks}}. */
 typedef struct resume_choice {
     const resume_request *request;
     disk_search search;
-    disk_state *states; /* owned: of each disk */
+    disk_state own;
+    disk_state *states; /* owned: of each disk; only on disk 0 */
+    disks_summary summary;
     chosen_checkpoint checkpoint;
     int source; /* of the manifest */
+    disk_state source_state;
+    json_t *lineage; /* owned: those keys of the source's description */
 } resume_choice;
 
 /* May be repeated after the disks have changed.  Returns TALLY_FILE if the run has a checkpoint, but none

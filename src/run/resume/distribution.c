@@ -14,6 +14,7 @@
 #include "comm/comm.h"
 #include "comm/tags.h"
 #include "run/checkpoint/retention/retention.h"
+#include "run/resume/records.h"
 
 #include <string.h>
 
@@ -200,4 +201,20 @@ tally_status distribute_checkpoint(const disk_search *s, chosen_checkpoint chose
     TALLY_TRY(exchange(&r, schedule_files));
     if (*older_best) tally_checkpoint_remove(r.d->path, older_best, chosen.step);
     return TALLY_OK;
+}
+
+/* A worker's disk gets the manifest too, so that it counts as one of this job. */
+tally_status distribute_newest(const disks *d, uint64_t max_step,
+                               distribution_goal goal, file_transfer *transfer,
+                               chosen_checkpoint *chosen)
+{
+    __attribute__((cleanup(search_close))) disk_search search = {d};
+
+    *chosen = (chosen_checkpoint){0};
+    if (max_step)
+        TALLY_TRY(search_find(
+            &search, (search_terms){0, max_step, .may_lack_private = true}, chosen));
+    if (chosen->id)
+        TALLY_TRY(distribute_checkpoint(&search, *chosen, goal, 0, transfer));
+    return records_share_manifest(d, 0);
 }

@@ -14,10 +14,16 @@ typedef enum distribution_goal {
     DISTRIBUTE_WHOLE_FOLDER   /* two disks get all of the run folder */
 } distribution_goal;
 
-/* s: the search that has chosen the checkpoint.  records_source: the disk that has the records.
- * transfer: {0}, which stays open after a failure.  Collective over the keepers. */
+/* s: the search that has chosen the checkpoint.  records_source: on disk 0, the disk that has the
+ * records.  transfer: {0}, which stays open after a failure.  Collective over the keepers. */
 tally_status distribute_checkpoint(const disk_search *s, chosen_checkpoint chosen,
                                    distribution_goal goal, int records_source,
                                    file_transfer *transfer);
+
+/* The same for the newest checkpoint up to max_step, if there is one, and the records and the manifest of
+ * disk 0.  *chosen <- that checkpoint. */
+tally_status distribute_newest(const disks *d, uint64_t max_step,
+                               distribution_goal goal, file_transfer *transfer,
+                               chosen_checkpoint *chosen);
 
 #endif

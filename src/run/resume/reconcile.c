@@ -19,10 +19,10 @@
 #include "base/system/directory.h"
 #include "comm/collective/blocking.h"
 #include "comm/collective/butterfly/merge.h"
+#include "comm/collective/records/fold.h"
 #include "comm/collective/reduce.h"
 #include "comm/comm.h"
 #include "comm/monitor/watch.h"
-#include "run/checkpoint/description.h"
 #include "run/checkpoint/retention/retention.h"
 #include "run/checkpoint/rewind/location.h"
 #include "run/metrics/metrics.h"
@@ -78,51 +78,32 @@ static tally_status set_aside_later(const resume_choice *c)
                                 : TALLY_OK;
 }
 
-/* On the source of the manifest: the last step of each disk's history that the run has continued. */
-static tally_status find_shared_steps(const resume_choice *c, uint64_t *steps)
-{
-    json_auto_t *description = NULL;
-
-    TALLY_TRY(tally_description_find(&description, c->request->folder));
-    for (int disk = 0; disk < c->search.disks->count; disk++)
-        steps[disk] = lineage_shared_steps(description, c->states[disk].last_job);
-    return TALLY_OK;
-}
-
 /* Drops the lines of steps that a job without this disk has repeated, as a resume on it would have. */
-static tally_status drop_repeated_metrics(const keeper *k)
+static tally_status drop_repeated_metrics(const resume_choice *c)
 {
-    const resume_choice *c = &k->choice;
-    tally_comm *keepers = k->disks.keepers;
-    TALLY_SCOPED uint64_t *steps = NULL;
+    const char *folder = c->request->folder;
+    const uint64_t shared = lineage_shared_steps(c->lineage, c->own.last_job);
     uint64_t last = 0;
 
-    TALLY_TRY(tally_agree(keepers, inventory_metrics_step(k->disks.path, &last)));
-    TALLY_TRY(tally_gather_new(keepers, &last, sizeof last, &steps));
-    TALLY_TRY(tally_agree(
-        keepers, keepers->rank == c->source ? find_shared_steps(c, steps) : TALLY_OK));
-    TALLY_TRY(comm_broadcast(keepers, c->source, steps,
-                             (size_t)keepers->size * sizeof *steps));
-    const uint64_t shared = steps[keepers->rank];
-
-    return last > shared ? tally_metrics_truncate(k->disks.path, shared) : TALLY_OK;
+    TALLY_TRY(inventory_metrics_step(folder, &last));
+    return last > shared ? tally_metrics_truncate(folder, shared) : TALLY_OK;
 }
 
 /* They are abandoned if the run has gone back without this disk, or has set its branch aside. */
 static tally_status measure_metrics(const keeper *k, metrics_extent *extent)
 {
     const resume_choice *c = &k->choice;
-    const disk_state *own = &c->states[k->disks.keepers->rank];
     uint64_t saved = 0;
     char name[32];
 
+    if (!c->request->step) TALLY_TRY(drop_repeated_metrics(c));
     TALLY_TRY(find_saved(k->disks.path, &saved));
     TALLY_TRY(inventory_metrics_step(k->disks.path, &extent->last));
     snprintf(name, sizeof name, "abandoned-%012" PRIu64, saved);
     extent->saved = tally_min(saved, c->checkpoint.step);
     extent->last = tally_min(tally_max(extent->last, saved), c->checkpoint.step);
     extent->is_abandoned = k->has_other_branch ||
-                           own->rewinds != c->states[c->source].rewinds ||
+                           c->own.rewinds != c->source_state.rewinds ||
                            tally_exists_in(k->disks.path, name);
     return TALLY_OK;
 }
@@ -133,13 +114,13 @@ static tally_status copy_checkpoint(keeper *k)
     TALLY_SCOPED metrics_extent *extents = NULL;
     metrics_extent own = {0};
 
-    if (!c->request->step) TALLY_TRY(drop_repeated_metrics(k));
     TALLY_TRY(tally_agree(k->disks.keepers, measure_metrics(k, &own)));
-    TALLY_TRY(tally_gather_new(k->disks.keepers, &own, sizeof own, &extents));
+    TALLY_TRY(tally_gather_to_root(k->disks.keepers, &own, sizeof own, &extents));
+    const int source = extents ? records_find_source(extents, k->disks.count) : 0;
+
     TALLY_TRY(distribute_checkpoint(&c->search, c->checkpoint, DISTRIBUTE_FOR_LOADING,
-                                    records_find_source(extents, k->disks.count),
-                                    &k->transfer));
-    return c->request->step ? TALLY_OK : records_merge_metrics(&k->disks, extents);
+                                    source, &k->transfer));
+    return c->request->step ? TALLY_OK : records_merge_metrics(&k->disks, own, extents);
 }
 
 /* For a disk that has only now got the checkpoint.  A worker's would otherwise gain one with each job. */
@@ -152,7 +133,7 @@ static tally_status note_received(const resume_choice *c)
     if (q->step || inventory_find(&c->search.own, c->checkpoint.id, false))
         return TALLY_OK;
     if (!q->names_checkpoint && !q->is_original && !c->checkpoint.lacks_private)
-        tally_checkpoint_prune(q->folder, step, c->states[c->source].keep);
+        tally_checkpoint_prune(q->folder, step, c->source_state.keep);
     if (!c->search.own.is_stale) return TALLY_OK;
     TALLY_TRY(tally_checkpoint_path(path, q->folder, step, "/" TALLY_RECEIVED_NAME));
     return tally_file_replace(path, "", 0);

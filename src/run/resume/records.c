@@ -113,14 +113,15 @@ static tally_status collect(const disks *d, const metrics_extent *extents,
     return TALLY_OK;
 }
 
-tally_status records_merge_metrics(const disks *d, const metrics_extent *extents)
+tally_status records_merge_metrics(const disks *d, metrics_extent own_extent,
+                                   const metrics_extent *extents)
 {
     const int disk = d->keepers->rank;
     char path[TALLY_PATH_MOST];
     TALLY_SCOPED_STRBUF own = {0};
     TALLY_SCOPED_STRBUF merged = {0};
 
-    if (disk && !extents[disk].last) return TALLY_OK;
+    if (disk && !own_extent.last) return TALLY_OK;
     TALLY_TRY(tally_path(path, "%s/metrics.jsonl", d->path));
     TALLY_TRY(read_file(path, &own));
     if (disk) return send_text(d->keepers, tally_strbuf_text(&own));
@@ -131,6 +132,16 @@ tally_status records_merge_metrics(const disks *d, const metrics_extent *extents
 
 /* ---- the manifest ---- */
 
+tally_status records_broadcast(tally_comm *c, int root, tally_strbuf *text)
+{
+    size_t n = text->n;
+
+    TALLY_TRY(comm_broadcast(c, root, &n, sizeof n));
+    if (c->rank != root) tally_strbuf_extend(text, n);
+    TALLY_TRY(tally_strbuf_status(text));
+    return n ? comm_broadcast(c, root, text->at, n) : TALLY_OK;
+}
+
 tally_status records_share_manifest(const disks *d, int source)
 {
     tally_comm *c = d->keepers;
@@ -140,14 +151,8 @@ tally_status records_share_manifest(const disks *d, int source)
 
     TALLY_TRY(tally_path(path, "%s/manifest.json", d->path));
     TALLY_TRY(read_file(path, &own));
-    size_t n = own.n;
-
-    TALLY_TRY(comm_broadcast(c, source, &n, sizeof n));
-    char *bytes = c->rank == source ? own.at : tally_strbuf_extend(&shared, n);
-
-    TALLY_TRY(tally_strbuf_status(&shared));
-    if (n) TALLY_TRY(comm_broadcast(c, source, bytes, n));
-    return c->rank == source ? TALLY_OK
-                             : write_if_changed(d, path, tally_strbuf_text(&own),
-                                                tally_strbuf_text(&shared));
+    if (c->rank == source) return records_broadcast(c, source, &own);
+    TALLY_TRY(records_broadcast(c, source, &shared));
+    return write_if_changed(d, path, tally_strbuf_text(&own),
+                            tally_strbuf_text(&shared));
 }

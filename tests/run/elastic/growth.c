@@ -8,8 +8,10 @@
 #include "tally/run.h"
 
 #include "comm/usage.h"
-#include "run/elastic/restore.h"
+#include "run/elastic/supervision.h"
 #include "run/example.h"
+#include "run/resume/distribution.h"
+#include "run/resume/reconcile.h"
 #include "support/expect.h"
 #include "support/manual.h"
 
@@ -127,15 +129,16 @@ static tally_status restart(tally_comm *c, void *context)
     char path[TALLY_PATH_MOST];
     file_transfer transfer = {0};
     tally_folder *folder;
-    int64_t step;
+    chosen_checkpoint chosen;
     disks d;
 
     counter = &j->total;
-    expect_ok(tally_folder_take(&folder, c, folder_of(j, c->rank, path)));
+    expect_ok(reconcile_disks(c, folder_of(j, c->rank, path), NULL, false));
+    expect_ok(tally_folder_take(&folder, c, path));
     expect_ok(disks_open(&d, folder));
-    expect_ok(restore_disks(&d, &transfer, RESTORE_COMPLETE, 1, &step));
+    expect_ok(distribute_newest(&d, 1, DISTRIBUTE_SECOND_COPIES, &transfer, &chosen));
     counter = NULL;
-    cr_assert(step == 1);
+    cr_assert(chosen.step == 1 && !chosen.lacks_private);
     disks_close(&d);
     tally_folder_close(folder);
     return TALLY_OK;
@@ -164,6 +167,8 @@ static void expect_linear_checkpoints(bool has_private_state)
 {
     traffic saves[SIZES], resumes[SIZES], restarts[SIZES];
 
+    /* The first launch of a supervisor that knows of step 1. */
+    cr_assert(setenv(TALLY_SUPERVISION, "-1 1 1", 1) == 0);
     for (int i = 0; i < SIZES; i++) {
         job j = {example_directory(), MIN_HOSTS << i, has_private_state};
 
