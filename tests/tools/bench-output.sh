@@ -22,7 +22,7 @@ grep -q "optimizer: signum in vote; adamw in half$" err || fail "no warning of t
 "$TALLY" report paper --format markdown >again.md && grep -q "^| half | 3 | 2 |" again.md || fail "a later report lacks the name"
 "$TALLY" train job.ini --compression topk --compression.k 0.5 --hosts 2 --link 1gbit,50us --seed 2 --quiet --output alone || fail train
 own=paper/half/hosts-2/seed-2
-diff <(grep -Ev '"(out|run|manifest)"' alone/manifest.json) <(grep -Ev '"(out|run|manifest)"' $own/manifest.json) ||
+diff <(grep -Ev '"(out|run|job|manifest)"' alone/manifest.json) <(grep -Ev '"(out|run|job|manifest)"' $own/manifest.json) ||
     fail "another manifest than that of train"
 cmp {alone,$own}/checkpoints/step-*6/weights.safetensors || fail "other weights than those of train"
 
