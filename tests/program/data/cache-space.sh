@@ -10,12 +10,13 @@ trap 'umount "$work/disk"; rm -rf "$work"' EXIT
 echo 'int statvfs(const char *path, void *info) { return -1; } int statvfs64(const char *path, void *info) { return -1; }' >quota.c
 cc -shared -fPIC -o quota.so quota.c || skip "needs a C compiler"
 export XDG_CACHE_HOME=$work/disk TALLY_CACHE='' TALLY_CACHE_MIN=0 TALLY_BLOCK_BYTES=40000
+# A megabyte in the cache.  The rows are wide, since the run's manifests have a hash of each.
 for seed in 1 2; do
-    awk -v seed=$seed 'BEGIN { srand(seed); print "a,b,c,y"
-        for (i = 0; i < 60000; i++) { a = rand(); print a "," rand() "," rand() "," (a > .5 ? "p" : "q") } }' >$seed.csv
+    awk -v seed=$seed 'BEGIN { srand(seed); for (k = 0; k < 60; k++) printf "x%d,", k; print "y"
+        for (i = 0; i < 4000; i++) { for (k = 0; k < 60; k++) printf "%s,", a = rand(); print (a > .5 ? "p" : "q") } }' >$seed.csv
 done
 train() {
-    LD_PRELOAD=$work/quota.so "$TALLY" train --label y --model mlp:hidden=128x128 --steps 30 --checkpoint-every 10 --keep 1 \
+    LD_PRELOAD=$work/quota.so "$TALLY" train --label y --model mlp:hidden=64x128 --steps 30 --checkpoint-every 10 --keep 1 \
         --validate 0.01 --threads 1 --json --comm "sim:ranks=${ranks:-2}" --data "$@"
 }
 cached() { find disk -name '*.blocks*' -size +4k | wc -l; } # smaller ones describe the columns
