@@ -47,7 +47,8 @@ class _Probe:
         self._addresses: list[int] = []
         self._refresh()
         self.device = self._values[0].device
-        self._tensor_of = torch.cat([torch.full([len(view)], i, device="cpu") for i, view in enumerate(self._views)]).to(self.device)
+        indices = [torch.full([len(view)], i, device="cpu") for i, view in enumerate(self._views)]
+        self._tensor_of = torch.cat(indices).to(self.device)
 
     def _refresh(self) -> None:
         addresses = [local_tensor(weight.updated).data_ptr() for weight in self._weights]
@@ -55,14 +56,16 @@ class _Probe:
             self._addresses, self._values = addresses, [weight.values for weight in self._weights]
             self._views = [sample_of(values) for values in self._values]
             self._is_spread = len({values.device for values in self._values}) > 1
-            self._precision = torch.float64 if any(values.dtype == torch.float64 for values in self._values) else torch.float32
+            has_doubles = any(values.dtype == torch.float64 for values in self._values)
+            self._precision = torch.float64 if has_doubles else torch.float32
 
     def look(self) -> _Look:
         self._refresh()
         norms, views = private("foreach_norm")(self._values, 2, dtype=self._precision), self._views
         if self._is_spread:
             norms, views = _on_first_device(norms), _on_first_device(views)
-        return _Look(*(part.to(self.device, torch.float32).nan_to_num_() for part in (torch.stack(norms), torch.cat(views))))
+        parts = torch.stack(norms), torch.cat(views)
+        return _Look(*(part.to(self.device, torch.float32).nan_to_num_() for part in parts))
 
     def zeros(self) -> Tensor:
         return torch.zeros(len(self._weights), dtype=torch.float32, device=self.device)
@@ -138,7 +141,8 @@ class Changes:
 
     def _read(self, flags: Tensor) -> list[bool]:
         """A forward pass changes a table with max_norm, on some ranks only.  That is no edit."""
-        return [flag and not is_renormalized(weight.parameter) for flag, weight in zip(flags.cpu().tolist(), self._weights)]
+        flagged = zip(flags.cpu().tolist(), self._weights)
+        return [flag and not is_renormalized(weight.parameter) for flag, weight in flagged]
 
     def edited(self) -> list[bool]:
         """Returns the tensors with observed edits.  A renormalized table goes with the others."""

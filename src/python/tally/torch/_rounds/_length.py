@@ -40,7 +40,8 @@ def scheduled_steps(optimizers: Iterable[Optimizer], ranks: int) -> int:
     lengths = [0]
     for scheduler in _schedulers(optimizers):
         lengths += [scheduler.get("total_steps", 0), scheduler.get("T_max", 0)]
-        lengths += [getattr(function, "keywords", {}).get("num_training_steps", 0) for function in scheduler.get("lr_lambdas", ())]
+        for function in scheduler.get("lr_lambdas", ()):
+            lengths.append(getattr(function, "keywords", {}).get("num_training_steps", 0))
     calls_per_step = ranks if "accelerate" in sys.modules else 1  # it may advance a scheduler once for each rank
     return int(max(length for length in lengths if isinstance(length, (int, float))) // calls_per_step)
 
