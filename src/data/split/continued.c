@@ -96,7 +96,7 @@ tally_status tally_split_match_find(tally_split_match *m, const tally_source *s,
     return TALLY_OK;
 }
 
-/* ---- the held-out rows ---- */
+/* ---- the validation set ---- */
 
 /* Rows with the same fingerprint. */
 typedef struct sample {

@@ -30,7 +30,7 @@ void tally_marked_rows_close(tally_marked_rows *m);
 #define TALLY_SCOPED_MARKED_ROWS                                                       \
     __attribute__((cleanup(tally_marked_rows_close))) tally_marked_rows
 
-/* Adds the training rows and the held-out rows of a sampler to r.  Of the test set it adds the omitted rows, which an
+/* Adds the training set and the validation set of a sampler to r.  Of the test set it adds the omitted rows, which an
  * evaluation could not tell without the training set.  *json <- r as printed, with the key "order". */
 tally_status tally_rows_record_print(tally_split_record *r, const tally_source *s,
                                      const tally_sampler *p, json_t **json);
