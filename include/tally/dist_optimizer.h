@@ -154,6 +154,11 @@ TALLY_API bool tally_dist_optimizer_is_local(const tally_dist_optimizer *o);
 TALLY_API tally_status tally_dist_optimizer_merge(tally_dist_optimizer *o,
                                                   tally_real *w);
 
+/* w <- the weights that all ranks have in common since the last round, without their local steps
+ * and unsent updates.  Returns TALLY_UNSUPPORTED without averaged rounds.  Local. */
+TALLY_API tally_status tally_dist_optimizer_common(const tally_dist_optimizer *o,
+                                                   tally_real *w);
+
 /* Completes the current round, or serves until all ranks have arrived here.  w: in, as for
  * step; out, the final weights, identical on all ranks.  No step may follow.
  *

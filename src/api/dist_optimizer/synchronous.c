@@ -117,6 +117,19 @@ bool tally_dist_optimizer_is_local(const tally_dist_optimizer *o)
            !run->mix.ops->meets(&run->mix, run->step + 1);
 }
 
+tally_status tally_dist_optimizer_common(const tally_dist_optimizer *o, tally_real *w)
+{
+    const tally_real *shared =
+        o->driver == &dist_synchronous ? tally_mix_shared_weights(&o->run.mix) : NULL;
+
+    if (!shared)
+        return TALLY_FAIL(
+            UNSUPPORTED,
+            "only the rounds of mix outer or streaming have common weights");
+    memcpy(w, shared, dist_vector_bytes(o));
+    return TALLY_OK;
+}
+
 static tally_status check_step_counts(tally_dist_optimizer *o)
 {
     const uint64_t *steps = (const void *)o->arrivals.all;

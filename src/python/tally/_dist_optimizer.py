@@ -57,7 +57,7 @@ def recommend(shapes: Mapping[str, Sequence[int]], comm: _comm.Comm, step_second
 
 
 class FlatOptimizer:
-    """An open strategy.  Creating it, and every method but :meth:`state`, is collective.
+    """An open strategy.  Creating it, and every method but :meth:`common` and :meth:`state`, is collective.
 
     Args:
         shapes: The names and shapes of the tensors.
@@ -109,6 +109,12 @@ class FlatOptimizer:
     def merge(self) -> None:
         """Takes a step that gives all ranks the same ``weights``, as the last round of a run does."""
         LIBRARY.tally_dist_optimizer_merge(self.handle, self.writable_weights().ctypes.data)
+
+    def common(self) -> np.ndarray:
+        """Returns the weights that all ranks have in common since the last round.  Local."""
+        weights = np.empty_like(self.weights)
+        LIBRARY.tally_dist_optimizer_common(self.handle, weights.ctypes.data)
+        return weights
 
     def state(self) -> bytes | None:
         """Returns this rank's state without the weights; ``None`` after a step has failed."""

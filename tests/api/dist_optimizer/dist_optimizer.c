@@ -608,10 +608,12 @@ Test(dist_optimizer, derives_the_density_of_a_short_run_and_sets_nothing)
 static tally_status merge_twice(tally_comm *c, void *context)
 {
     tally_real w[LENGTH] = {0}, g[LENGTH] = {(tally_real)(2 * c->rank)};
+    tally_real common[LENGTH];
     tally_dist_optimizer *o;
 
     (void)context;
     expect_ok(tally_dist_optimizer_new(&o));
+    expect_fail(tally_dist_optimizer_common(o, common), UNSUPPORTED, "common weights");
     expect_ok(tally_dist_optimizer_set(o, "strategy", "diloco"));
     expect_ok(tally_dist_optimizer_set(o, "optimizer", "sgd"));
     expect_ok(tally_dist_optimizer_add(o, "w", TALLY_WEIGHT, 1, &length));
@@ -619,6 +621,8 @@ static tally_status merge_twice(tally_comm *c, void *context)
     for (int merges = 1; merges <= 2; merges++) {
         expect_ok(tally_dist_optimizer_step(o, 1, g, w));
         cr_assert(lround((double)w[0]) == 1 - merges - 2 * c->rank);
+        expect_ok(tally_dist_optimizer_common(o, common));
+        cr_assert(lround((double)common[0]) == 1 - merges);
         expect_ok(tally_dist_optimizer_merge(o, w));
         cr_assert(fabs((double)w[0] + merges) < 1e-6);
     }

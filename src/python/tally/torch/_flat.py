@@ -87,6 +87,11 @@ class FlatWeights:
             self.step()
         self.trainer.merge()
 
+    def common(self) -> Sequence[torch.Tensor]:
+        """Returns the parts of the weights that all ranks have in common since the last round."""
+        assert self.trainer
+        return torch.from_numpy(self.trainer.common()).split([len(part) for part in self.parts])
+
     def finish(self, keeps_state: bool) -> None:
         """Gives all ranks the final ``weights``, and closes the trainer.  Collective."""
         assert self.trainer

@@ -207,11 +207,18 @@ tally_status tally_mix_recover(tally_mix *m, bool has_state)
     return m->group ? unify_group(m) : TALLY_OK;
 }
 
-tally_status tally_mix_restart(tally_mix *m)
+tally_real *tally_mix_shared_weights(const tally_mix *m)
 {
     for (size_t k = 0; tally_mix_apart(m) && k < m->state.count; k++)
-        if (strcmp(m->state.slots[k].name, "common") == 0)
-            memcpy(m->state.at[k], m->terms.learner->w, m->state.bytes[k]);
+        if (strcmp(m->state.slots[k].name, "common") == 0) return m->state.at[k];
+    return NULL;
+}
+
+tally_status tally_mix_restart(tally_mix *m)
+{
+    tally_real *shared = tally_mix_shared_weights(m);
+
+    if (shared) memcpy(shared, m->terms.learner->w, m->layout->length * sizeof *shared);
     return tally_mix_recover(m, false);
 }
 

@@ -34,6 +34,9 @@ tally_status tally_mix_pause(tally_mix *m);
 tally_real *tally_mix_common(const tally_mix *m);
 tally_status tally_mix_owners(const char *spec, uint64_t *owners);
 
+/* The weights that the outer optimizer updates, whether or not they are evaluated; NULL: there are none. */
+tally_real *tally_mix_shared_weights(const tally_mix *m);
+
 /* How often the run's exchange was used by the end of a step. */
 uint64_t tally_mix_rounds(const tally_mix *m, uint64_t step);
 
