@@ -41,6 +41,8 @@ _PRIVATE = {
     "disable_compiler": "torch:_disable_dynamo",  # unlike torch.compiler.disable, it defers a slow import
     "foreach_norm": "torch:_foreach_norm",
     "is_alias_of": "torch:_C._is_alias_of",
+    "loader_iterator": "torch.utils.data.dataloader:_SingleProcessDataLoaderIter",
+    "loader_iterator_with_workers": "torch.utils.data.dataloader:_MultiProcessingDataLoaderIter",
     "new_process_group": f"{_C10D}:_new_process_group_helper",
     "profiler_enabled": "torch.autograd:_profiler_enabled",
     "queue_callback": "torch.autograd:Variable._execution_engine.queue_callback",

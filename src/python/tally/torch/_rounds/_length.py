@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import contextlib
 import gc
 import sys
 import traceback
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from torch.optim import Optimizer
+
+from tally.torch._torch_internals import attribute, private
 
 FIRST_ASSUMPTION = 135  # steps: whole rounds, and so few that SparseLoCo's ranks keep all that they have not sent
 _GROWTH = 4
@@ -35,15 +38,41 @@ def _schedulers(optimizers: Iterable[Optimizer]) -> Iterator[dict[str, Any]]:
             yield attributes
 
 
-def scheduled_steps(optimizers: Iterable[Optimizer], ranks: int) -> int:
-    """Returns the steps that the schedulers of these optimizers show at least, or 0."""
-    lengths = [0]
-    for scheduler in _schedulers(optimizers):
-        lengths += [scheduler.get("total_steps", 0), scheduler.get("T_max", 0)]
-        for function in scheduler.get("lr_lambdas", ()):
-            lengths.append(getattr(function, "keywords", {}).get("num_training_steps", 0))
+def _calls_of(scheduler: Mapping[str, Any]) -> float:
+    """Returns how often it expects to be advanced, or 0."""
+    lengths = [scheduler.get("total_steps", 0), scheduler.get("T_max", 0)]
+    for function in scheduler.get("lr_lambdas", ()):
+        lengths.append(getattr(function, "keywords", {}).get("num_training_steps", 0))
+    return max((length for length in lengths if isinstance(length, (int, float))), default=0)
+
+
+def _first_epoch(taken: int) -> tuple[int, bool]:
+    """Returns the steps of the epoch that has had all steps so far, or 0, and whether its sampler repeats the data."""
+    kinds = private("loader_iterator"), private("loader_iterator_with_workers")
+    for iterator in gc.get_referrers(*kinds) if taken else ():
+        if type(iterator) not in kinds or (batches := attribute(iterator, "_num_yielded")) < taken:
+            continue
+        sampler, dataset = attribute(iterator, "_index_sampler"), attribute(iterator, "_dataset")
+        with contextlib.suppress(TypeError):  # a stream has no length
+            return len(sampler) * taken // batches, len(getattr(sampler, "sampler", sampler)) > len(dataset)
+    return 0, False
+
+
+def shown_steps(optimizers: Iterable[Optimizer], taken: int, ranks: int) -> int:
+    """Returns the length that the program's schedulers or its sampler show after so many steps, or 0.
+
+    Only its pace shows that a scheduler counts epochs.  One epoch is no length, since a run may end long before it does.
+    """
+    epoch, is_whole_run = _first_epoch(taken)
     calls_per_step = ranks if "accelerate" in sys.modules else 1  # it may advance a scheduler once for each rank
-    return int(max(length for length in lengths if isinstance(length, (int, float))) // calls_per_step)
+    lengths: list[float] = [epoch if is_whole_run else 0]
+    for scheduler in _schedulers(optimizers):
+        calls, total = scheduler["last_epoch"], _calls_of(scheduler)
+        if 2 * calls < taken:
+            lengths.append(total * (taken // (calls + 1) if calls or not epoch else epoch))
+        else:
+            lengths.append(total // calls_per_step)
+    return int(max(lengths))
 
 
 def assume_length(taken: int, scheduled: int) -> int:

@@ -15,12 +15,14 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Generic, TypeVar
 
 import numpy as np
+from torch import Tensor
 from torch.optim import Optimizer
 
 from tally.torch._flat import FlatWeights, check_precision
 from tally.torch._method import Method, numbered
 from tally.torch._rounds._changes import Changes
-from tally.torch._rounds._length import assume_length, scheduled_steps
+from tally.torch._rounds._length import assume_length, shown_steps
+from tally.torch._rounds._masks import DisputedZeros, first_zeros
 from tally.torch._rounds._weights import Peers, Weight, moving_copies
 
 _AGREEMENT_STEPS = 30  # at least, between two agreements on edits if rounds do not wait for all ranks
@@ -51,6 +53,7 @@ class Rounds(abc.ABC, Generic[W, M]):
         self._mine = [weight for weight in weights if peers.exchanges(weight)]
         self.optimizers: weakref.WeakSet[Optimizer] = weakref.WeakSet()
         self.steps = self.taken = self.assumed = self._restarts = 0
+        self._zeros = DisputedZeros()
         self.flat = self._new_flat()
 
     @abc.abstractmethod
@@ -84,6 +87,20 @@ class Rounds(abc.ABC, Generic[W, M]):
         self._read()
         return action() if self._mine else None
 
+    def _average(self, weights: Sequence[W]) -> None:
+        mine: list[Weight] = [weight for weight in weights if self._peers.exchanges(weight)]
+        pruned = first_zeros(mine, self._peers.comm)
+        self._peers.average(weights)
+        self._zeros.renew(mine, pruned)
+
+    def _common_values(self) -> dict[W, Tensor]:
+        """Returns those that this rank exchanges, as all groups have them since the last round."""
+        parts = self.flat.common() if self._mine else ()
+        common = {weight: part.view(weight.values.shape) for weight, part in zip(self._mine, parts)}
+        for weight, values in common.items():
+            self._zeros.apply(weight, values)
+        return common
+
     def _write(self, skipped: Sequence[bool] = (), averaged: Sequence[bool] = ()) -> None:
         unwritten = set(itertools.compress(self.weights, skipped))
         with moving_copies(self.optimizers, [weight.updated for weight in self.weights]):
@@ -91,7 +108,10 @@ class Rounds(abc.ABC, Generic[W, M]):
                 if weight not in unwritten:
                     values = weight.values
                     values.copy_(part.view(values.shape))
-            self._peers.average(list(itertools.compress(self.weights, averaged)))
+            self._average(list(itertools.compress(self.weights, averaged)))
+            for weight in self._mine:
+                if weight not in unwritten or averaged:
+                    self._zeros.apply(weight, weight.values)
             self._peers.distribute(self.weights)
         self.changes.after_round()
 
@@ -106,7 +126,7 @@ class Rounds(abc.ABC, Generic[W, M]):
         """A user who names the length of a round has decided what the link can carry."""
         options, assumed = self.strategy.options, 0
         if not length and "strategy" in options and not any(name.replace("__", ".") in ("mix", "mix.every") for name in options):
-            scheduled = np.array([scheduled_steps(self.optimizers, self._peers.everyone.size)], np.int64)
+            scheduled = np.array([shown_steps(self.optimizers, self.taken, self._peers.everyone.size)], np.int64)
             assumed = assume_length(self.taken, int(self._peers.everyone.all_reduce(scheduled, "min")[0]))
         derived = self.strategy.derive(length or assumed)
         return type(self.strategy)(options, derived), assumed if derived else 0
