@@ -31,6 +31,7 @@ from torch.distributed.tensor import DTensor, Shard, distribute_module
 from torch.nn.parallel import DistributedDataParallel as DDP
 from torch.nn.utils import prune
 from torch.utils.checkpoint import checkpoint
+from torch.utils.data import DataLoader, RandomSampler
 
 from tally import TallyError
 from tally.torch import _staging
@@ -231,6 +232,18 @@ def test_all_groups_prune_the_same_weights() -> None:
     assert is_common(model.module.a_mask)
 
 
+def test_the_mask_of_the_first_group_stays() -> None:
+    for flags in STRATEGIES:
+        use(flags)
+        model = train(ddp(), 3)
+        kept = torch.ones(8, 4)
+        kept[0, GROUP] = kept[7, GROUP] = 0
+        model.module.a.data.add_(1).mul_(kept)
+        model.module.a.register_hook(lambda gradient, kept=kept: gradient * kept)
+        pruned = (weights(train(model, 70).eval())[0] == 0).nonzero().tolist()
+        assert pruned == [[0, 0], [7, 0]], (flags, pruned)
+
+
 def test_a_change_after_every_step_is_part_of_it() -> None:
     for flags in STRATEGIES:
         use(flags)
@@ -368,6 +381,17 @@ def test_rank_0_alone_saves_the_weights_of_the_last_round() -> None:
     if RANK == 0:
         assert torch.equal(torch.stack(list(model.state_dict().values())), common)
     assert torch.equal(weights(train(model, 4)), weights(train(ddp(), 17)))
+
+
+def test_the_first_group_alone_saves_what_both_have_learned() -> None:
+    for flags, create in itertools.product(STRATEGIES, (ddp, fsdp)):
+        use(flags)
+        model = train(create(), 63)
+        if RANK == 0 or GROUP == 0 and create is fsdp:
+            saved = [value.full_tensor() if isinstance(value, DTensor) else value for value in model.state_dict().values()]
+            first, second = (half.mean() for half in sum(saved).split(4))
+            assert first > 0.05 and abs(first / second - 1) < 0.05, (flags, first, second)
+        assert torch.equal(weights(train(model, 4)), weights(train(create(), 67)))
 
 
 def test_rank_0_alone_evaluates_other_weights_and_restores_its_backup() -> None:
@@ -516,6 +540,22 @@ def test_a_scheduler_shows_the_length() -> None:
         schedule = torch.optim.lr_scheduler.CosineAnnealingLR(optimizer, length)
         assert strategy_of(train(model, 6, optimizer.step)).every == every and schedule
         expect_merged(model.eval())
+
+
+def test_a_sampler_shows_the_length() -> None:
+    use("--strategy diloco")
+    for samples, epochs, assumed in (400, 0, 540), (400, 10, 2000), (6000, 0, 3000):
+        model = ddp()
+        optimizer = sgd(model.parameters())
+        schedule = epochs and torch.optim.lr_scheduler.CosineAnnealingLR(optimizer, epochs)
+        batches = iter(DataLoader(range(400), sampler=RandomSampler(range(400), num_samples=samples)))
+        with mock.patch.object(_length, "FIRST_ASSUMPTION", 5), mock.patch.object(_length, "_GROWTH", 108):
+            for _ in range(6):
+                next(batches), next(batches)
+                train(model, 1, optimizer.step)
+        found = _replicas.find(model.parameters())[0].rounds.assumed
+        assert abs(found / assumed - 1) < 0.2, (samples, schedule, found)
+        del batches, schedule
 
 
 def test_all_ranks_evaluate_with_the_same_statistics() -> None:

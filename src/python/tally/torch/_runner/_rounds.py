@@ -12,6 +12,7 @@ from typing import Any
 
 from tally._comm import default
 from tally.torch._consensus import compare
+from tally.torch._rounds._masks import DisputedZeros
 from tally.torch._rounds._rounds import Rounds
 from tally.torch._rounds._weights import Peers
 from tally.torch._runner._groups import Groups
@@ -39,6 +40,7 @@ class GroupRounds(Rounds[Replica, Strategy]):
                  refuse: Callable[[str], None]) -> None:
         super().__init__(replicas, peers_of(groups), strategy, options, refuse)
         self._groups, self._common = groups, LastCommon()
+        self._has_common = False  # a round has ended
         self._sizes = [replica.parameter.shape for replica in replicas]
         self.unmerged = self.last_clock = self.length = 0
         self.frozen = {r.key for r in replicas if not r.parameter.requires_grad}
@@ -49,6 +51,7 @@ class GroupRounds(Rounds[Replica, Strategy]):
     def _release(self, _: object) -> None:
         if all(holder() is None for holder in self._holders):
             self.weights, self._mine, self._common = [], [], LastCommon()
+            self._zeros = DisputedZeros()
             vars(self).pop("changes", None)
 
     def _shapes(self) -> Mapping[str, Sequence[int]]:
@@ -117,19 +120,18 @@ class GroupRounds(Rounds[Replica, Strategy]):
         self._keep_common()
 
     def _keep_common(self) -> None:
-        """Under streaming no step has common weights.  One rank alone cannot use shards."""
-        if not self.strategy.is_streaming and self._groups.position == 0 and not any(r.is_sharded for r in self.weights):
-            self._common.keep(self.weights)
+        self._common.collect(self.weights, self._common_values() if self._groups.position else {}, self._groups)
+        self._has_common = True
 
     def lend_common(self) -> bool:
         """Gives the model the weights of the last round until :meth:`take_back`, and returns whether it could."""
-        if not self.unmerged or not self.is_intact() or any(self.changes.edited()) or self.has_new_edit():
+        if not (self._has_common and self.unmerged and self.is_intact()) or any(self.changes.edited()) or self.has_new_edit():
             return False
-        return self._common.lend(self.weights)
+        return self._common.lend(self.weights, self._common_values())
 
     def take_back(self, is_final: bool) -> None:
         """Gives the model this group's weights again."""
-        self._common.take_back(self.weights, is_final)
+        self._common.take_back(is_final)
 
     # ---- the end ----
 
@@ -170,4 +172,5 @@ class GroupRounds(Rounds[Replica, Strategy]):
             return False
         self._resume(saved)
         self.unmerged = saved.get("unmerged", saved["steps"])
+        self._keep_common()
         return True
