@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-import warnings
 from collections.abc import Collection, Mapping
 from typing import Any
 
@@ -12,13 +11,12 @@ import torch
 from tally._comm import Comm
 from tally._dist_optimizer import FlatOptimizer
 from tally._library import TallyError
-from tally.torch._consensus import compare
 from tally.torch._flat import FlatWeights, check_precision
 from tally.torch._method import Method, unrecorded
 from tally.torch._staging import HostVector, gradient_of, real_shape
 from tally.torch._wrappers._server_optimizer import LibraryOptimizer
 from tally.torch._wrappers._tracker import Tracker
-from tally.torch._wrappers._wrapping import merge_options
+from tally.torch._wrappers._wrapping import check_all_resume, merge_options, warn_of_new_start
 
 
 def _declared_shape(parameter: torch.Tensor, decayed: Collection[torch.Tensor] | None) -> tuple[int, ...]:
@@ -84,11 +82,10 @@ class FlatParameters(FlatWeights):
         if self.trainer:
             return
         resumes = self.resumes
-        if not compare(self._comm, "the first step()", bytes([resumes])).same:
-            raise TallyError("load_state_dict() was called on some ranks but not on all")
+        check_all_resume(self._comm, resumes)
         own = self.weights.clone()
         if mismatch := self.open():
-            warnings.warn(f"the strategy starts again from the weights of rank 0: {mismatch}", stacklevel=4)
+            warn_of_new_start(mismatch)
         elif resumes and not Method(self._options).has("server_ranks"):
             self.weights.copy_(own)  # only a parameter server starts again from those of rank 0
         if not torch.equal(self.weights, own):

@@ -6,7 +6,6 @@ optimizer's update as a gradient with a learning rate of 1.
 
 from __future__ import annotations
 
-import warnings
 from collections.abc import Mapping, Sequence
 from typing import Any, NoReturn
 
@@ -15,14 +14,13 @@ import torch
 from tally._comm import Comm
 from tally._dist_optimizer import FlatOptimizer
 from tally._library import LIBRARY, TallyError
-from tally.torch._consensus import compare
 from tally.torch._method import RECORDS, Method, unrecorded
 from tally.torch._rounds._frozen import merge_frozen, watch_frozen
 from tally.torch._rounds._rounds import Rounds
 from tally.torch._rounds._weights import Peers, Weight, local_values
 from tally.torch._staging import in_memory_order, real_shape
 from tally.torch._wrappers._server_optimizer import APPLIES_UPDATES
-from tally.torch._wrappers._wrapping import merge_options
+from tally.torch._wrappers._wrapping import check_all_resume, merge_options, warn_of_new_start
 
 
 class _InMemoryOrder(Weight):
@@ -68,8 +66,7 @@ class RankRounds(Rounds[Weight, Method]):
     def _start(self) -> None:
         saved, self._loaded, self._is_common = self._loaded, {}, False
         resumes = saved.get("strategy") is not None
-        if not compare(self._peers.comm, "the first step()", bytes([resumes])).same:
-            raise TallyError("load_state_dict() was called on some ranks but not on all")
+        check_all_resume(self._peers.comm, resumes)
         self.taken, self.steps, self.assumed = saved.get("taken", 0), 0, saved.get("assumed", 0)
         if resumes:
             is_same = "derived" in saved and saved["given"] == self.strategy.options.get("strategy")
@@ -80,7 +77,7 @@ class RankRounds(Rounds[Weight, Method]):
             self.adapt(self._length)
         watch_frozen(self._frozen)
         if mismatch := self._open():
-            warnings.warn(f"the strategy starts again from the weights of rank 0: {mismatch}", stacklevel=4)
+            warn_of_new_start(mismatch)
         if resumes and not mismatch:
             self._resume(saved)
         else:

@@ -89,6 +89,17 @@ def extend(optimizer: torch.optim.Optimizer, wrapper: Any) -> None:
         renew_scheduled_step(optimizer)
 
 
+def check_all_resume(comm: Comm, resumes: bool) -> None:
+    """Precedes the start of a strategy.  Collective."""
+    if not compare(comm, "the first step()", bytes([resumes])).same:
+        raise TallyError("load_state_dict() was called on some ranks but not on all")
+
+
+def warn_of_new_start(mismatch: str) -> None:
+    """Reports that a loaded state is of other ranks or another method."""
+    warnings.warn(f"the strategy starts again from the weights of rank 0: {mismatch}", stacklevel=5)
+
+
 def merge_options(fixed: dict[str, Any], options: dict[str, Any]) -> dict[str, Any]:
     """Returns a strategy's own options together with the caller's, which must not repeat them."""
     for name in fixed.keys() & options.keys():
