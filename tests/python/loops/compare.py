@@ -4,7 +4,7 @@
     compare.py --strategies vote 17             one loop alone
     compare.py 17:clip,spike 17:adamw=yes       a loop with fewer or other habits; see habits.py
 
-Under allreduce, every result must equal torchrun's bit for bit, since a sum of two numbers does not depend on their order.
+Under the runner's allreduce, every result must equal torchrun's bit for bit, since a sum of two numbers does not depend on their order.
 
 Otherwise the ranks must hold one model, whose held-out loss is at most MARGIN times torchrun's.  Noise in the
 targets gives that loss a floor of 0.1, so the ratio is stable.  A constant predictor has a loss of 1, and torchrun must reach
@@ -26,7 +26,8 @@ import tempfile
 from habits import spelled_out
 
 MARGIN, LEARNED, RANKS = 1.5, 0.25, 2
-STRATEGIES = "allreduce,vote,powersgd,diloco,sparseloco,wrapper-diloco,wrapper-sparseloco"
+METHODS = "allreduce", "vote", "powersgd", "diloco", "sparseloco"
+STRATEGIES = ",".join([*METHODS, *(f"wrapper-{method}" for method in METHODS)])
 LOOPS_PER_JOB = 20  # the tests give mpirun a time limit
 HERE = pathlib.Path(__file__).parent
 
@@ -84,7 +85,7 @@ def fault(strategy, ranks, reference):
         return f"unlike torchrun's: {', '.join(different)}; {losses}" if different else None
     if len({rank["weights"] for rank in ranks}) > 1:
         return "the ranks have different weights"
-    if ranks[0]["weights"] == reference[0]["weights"]:
+    if strategy != "wrapper-allreduce" and ranks[0]["weights"] == reference[0]["weights"]:
         return "the strategy had no effect"
     if strategy.endswith("loco") and ranks[0]["zeros"] < reference[0]["zeros"]:
         return f"{reference[0]['zeros'] - ranks[0]['zeros']} pruned weights are back"

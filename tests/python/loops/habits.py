@@ -30,7 +30,7 @@ HABITS = {
     "ema": (0.25, ["module", "wrapper", "averaged_model"]),
     "log": (0.4, ["all_reduce", "async", "gather"]),
     "stop_early": (0.15, ["yes"]),
-    "edit": (0.35, ["reset", "prune", "shrink"]),
+    "edit": (0.35, ["reset", "prune", "shrink", "prune_smallest"]),
     "constraint": (0.25, ["clamp", "max_norm"]),
     "masters": (0.25, ["yes"]),
     "changes_frozen": (0.25, ["relora", "teacher"]),

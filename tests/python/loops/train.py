@@ -106,6 +106,9 @@ class Loop:
     def distributed(self, optimizer, model):
         return optimizer
 
+    def synchronize(self):
+        """Precedes a change of the gradients in place.  DDP has combined them already."""
+
     def build(self):
         self.model = Net(self.habits)
         self.net = self.parallel(
@@ -184,6 +187,7 @@ class Loop:
                 loss = self.weight_of_loss() * (errors.mean() if task is None else errors[:, task::TASKS].mean() / TASKS)
                 self.differentiate(self.scaler.scale(loss if how == "divide_after" else loss / passes))
         if how == "divide_after":
+            self.synchronize()
             for p in self.parameters:
                 if p.grad is not None:
                     p.grad /= passes
@@ -254,6 +258,7 @@ class Loop:
             self.model.first.zero_grad()
         if self.has("clip"):
             self.scaler.unscale_(self.optimizer)
+            self.synchronize()
         if self.has("clip") == "norm":
             nn.utils.clip_grad_norm_(self.parameters, 1.0)
         elif self.has("clip") == "value":
@@ -264,12 +269,13 @@ class Loop:
 
     @torch.no_grad()
     def edit(self):
-        """All ranks draw the same values."""
+        """All ranks draw the same values.  The smallest weights differ between groups."""
         weight, shared = self.model.last.weight, torch.Generator().manual_seed(0)
         if self.has("edit") == "reset":
             weight.normal_(0, 0.1, generator=shared)
-        elif self.has("edit") == "prune":
-            kept = torch.rand(weight.shape, generator=shared) > 0.1
+        elif self.has("edit") in ("prune", "prune_smallest"):
+            scores = torch.rand(weight.shape, generator=shared) if self.has("edit") == "prune" else weight.abs()
+            kept = scores > scores.flatten().kthvalue(scores.numel() // 10).values
             weight.data.mul_(kept)
             weight.register_hook(lambda gradient: gradient * kept)
         else:

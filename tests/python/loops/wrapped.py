@@ -1,4 +1,4 @@
-"""The loops of train.py with the local steps of DistributedOptimizer in the place of DDP."""
+"""The loops of train.py with DistributedOptimizer in the place of DDP."""
 
 import contextlib
 
@@ -18,6 +18,9 @@ class WrappedLoop(Loop):
     def distributed(self, optimizer, model):
         self.optimizers.append(tally.DistributedOptimizer(optimizer, model, strategy=self.strategy))
         return self.optimizers[-1]
+
+    def synchronize(self):
+        self.optimizer.synchronize()
 
     def close(self):
         while self.optimizers:
