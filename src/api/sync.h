@@ -94,6 +94,9 @@ tally_status sync_refuse_admm(const char *trainer, tally_status status,
 /* Returns the status of a part of a step.  After a failure only close is left. */
 tally_status sync_guard(tally_sync *s, tally_status status);
 
+/* Opens the exchange that the options describe, in place of an earlier one. */
+tally_status sync_open_exchange(tally_sync *s);
+
 /* Precedes the first collective of a step.  Collective. */
 tally_status sync_prepare_step(tally_sync *s);
 
