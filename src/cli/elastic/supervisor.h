@@ -1,4 +1,4 @@
-/* supervisor.h — the state of the supervisor, for supervisor.c and launch.c. */
+/* supervisor.h — the state of the supervisor, for supervisor.c and the files of supervisor/. */
 
 #ifndef TALLY_CLI_ELASTIC_SUPERVISOR_H
 #define TALLY_CLI_ELASTIC_SUPERVISOR_H
@@ -59,6 +59,15 @@ typedef struct supervisor {
     bool done;
     int code;
 } supervisor;
+
+/* Connects the host if that is due, takes its messages, and notices its loss. */
+tally_status members_serve(supervisor *s, host *h);
+
+/* Returns false if the host is excluded for what its folder holds. */
+bool members_check_folder(supervisor *s, host *h, bool may_change_run);
+
+/* host_exclude, which also ends a launch that the host takes part in. */
+void members_exclude(supervisor *s, host *h, const char *reason);
 
 /* Begins a launch on the planned hosts. */
 void launch_prepare(supervisor *s);
