@@ -13,11 +13,11 @@
 #include "base/system/directory.h"
 #include "comm/collective/blocking.h"
 #include "comm/collective/records/fold.h"
+#include "comm/collective/records/text.h"
 #include "comm/comm.h"
 #include "plan/request/settings.h"
 #include "run/checkpoint/description.h"
 #include "run/checkpoint/rewind/rewind.h"
-#include "run/resume/records.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -144,7 +144,7 @@ static int find_source(const resume_choice *c)
     return source;
 }
 
-static tally_status print_lineage(const char *folder, tally_strbuf *text)
+static tally_status print_lineage(const char *folder, char **text)
 {
     json_auto_t *description = NULL;
 
@@ -152,18 +152,18 @@ static tally_status print_lineage(const char *folder, tally_strbuf *text)
     json_auto_t *lineage = json_pack(
         "{s:O*, s:O*}", LINEAGE_JOB_KEY, json_object_get(description, LINEAGE_JOB_KEY),
         TALLY_RESUMES_KEY, json_object_get(description, TALLY_RESUMES_KEY));
-    TALLY_SCOPED char *printed = json_dumps(lineage, JSON_COMPACT);
 
-    if (!printed) return TALLY_FAIL(MEMORY, "no memory for the manifest of %s", folder);
-    tally_strbuf_add_text(text, printed);
-    return tally_strbuf_status(text);
+    *text = json_dumps(lineage, JSON_COMPACT);
+    return *text ? TALLY_OK
+                 : TALLY_FAIL(MEMORY, "no memory for the manifest of %s", folder);
 }
 
 /* Tells all disks the source, and what they need to compare themselves with it. */
 static tally_status share_source(resume_choice *c)
 {
     tally_comm *keepers = c->search.disks->keepers;
-    TALLY_SCOPED_STRBUF text = {0};
+    TALLY_SCOPED char *text = NULL;
+    TALLY_SCOPED_STRBUF shared = {0};
 
     if (c->states) c->source = find_source(c);
     TALLY_TRY(comm_broadcast(keepers, 0, &c->source, sizeof c->source));
@@ -173,8 +173,8 @@ static tally_status share_source(resume_choice *c)
     TALLY_TRY(tally_agree(keepers, keepers->rank == c->source
                                        ? print_lineage(c->request->folder, &text)
                                        : TALLY_OK));
-    TALLY_TRY(records_broadcast(keepers, c->source, &text));
-    c->lineage = json_loads(tally_strbuf_text(&text).at, 0, NULL);
+    TALLY_TRY(comm_broadcast_text(keepers, c->source, tally_passage_of(text), &shared));
+    c->lineage = json_loads(shared.at, 0, NULL);
     return tally_agree(keepers, c->lineage
                                     ? TALLY_OK
                                     : TALLY_FAIL(MEMORY, "no memory for a manifest"));

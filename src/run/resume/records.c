@@ -8,6 +8,7 @@
 #include "base/allocation.h"
 #include "base/scalar.h"
 #include "comm/collective/blocking.h"
+#include "comm/collective/records/text.h"
 #include "comm/comm.h"
 #include "comm/tags.h"
 #include "run/metrics/merge.h"
@@ -132,16 +133,6 @@ tally_status records_merge_metrics(const disks *d, metrics_extent own_extent,
 
 /* ---- the manifest ---- */
 
-tally_status records_broadcast(tally_comm *c, int root, tally_strbuf *text)
-{
-    size_t n = text->n;
-
-    TALLY_TRY(comm_broadcast(c, root, &n, sizeof n));
-    if (c->rank != root) tally_strbuf_extend(text, n);
-    TALLY_TRY(tally_strbuf_status(text));
-    return n ? comm_broadcast(c, root, text->at, n) : TALLY_OK;
-}
-
 tally_status records_share_manifest(const disks *d, int source)
 {
     tally_comm *c = d->keepers;
@@ -151,8 +142,7 @@ tally_status records_share_manifest(const disks *d, int source)
 
     TALLY_TRY(tally_path(path, "%s/manifest.json", d->path));
     TALLY_TRY(read_file(path, &own));
-    if (c->rank == source) return records_broadcast(c, source, &own);
-    TALLY_TRY(records_broadcast(c, source, &shared));
+    TALLY_TRY(comm_broadcast_text(c, source, tally_strbuf_text(&own), &shared));
     return write_if_changed(d, path, tally_strbuf_text(&own),
                             tally_strbuf_text(&shared));
 }

@@ -3,7 +3,6 @@
 #ifndef TALLY_RUN_RESUME_RECORDS_H
 #define TALLY_RUN_RESUME_RECORDS_H
 
-#include "base/strbuf.h"
 #include "run/elastic/disks.h"
 
 /* What a disk's metrics cover, up to the checkpoint that the job resumes. */
@@ -17,12 +16,9 @@ typedef struct metrics_extent {
 int records_find_source(const metrics_extent *extents, int count);
 
 /* Gives disk 0 the metrics of that disk, with their gaps filled from all others.  extents: of each disk,
- * only on disk 0.  Collective over the keepers, as are the next ones. */
+ * only on disk 0.  Collective over the keepers, as is the next one. */
 tally_status records_merge_metrics(const disks *d, metrics_extent own_extent,
                                    const metrics_extent *extents);
-
-/* text, which is empty on the other ranks, <- that of the root. */
-tally_status records_broadcast(tally_comm *c, int root, tally_strbuf *text);
 
 /* Gives all disks the OUT/manifest.json of the source, or none if it has none. */
 tally_status records_share_manifest(const disks *d, int source);
