@@ -125,7 +125,8 @@ class Rounds(abc.ABC, Generic[W, M]):
     def _adapted(self, length: int) -> tuple[M, int]:
         """A user who names the length of a round has decided what the link can carry."""
         options, assumed = self.strategy.options, 0
-        if not length and "strategy" in options and not any(name.replace("__", ".") in ("mix", "mix.every") for name in options):
+        names_rounds = any(name.replace("__", ".") in ("mix", "mix.every") for name in options)
+        if not length and "strategy" in options and not names_rounds:
             scheduled = np.array([shown_steps(self.optimizers, self.taken, self._peers.everyone.size)], np.int64)
             assumed = assume_length(self.taken, int(self._peers.everyone.all_reduce(scheduled, "min")[0]))
         derived = self.strategy.derive(length or assumed)

@@ -77,7 +77,8 @@ class GroupRounds(Rounds[Replica, Strategy]):
         """Counts a step, and sends or merges a round if that is due.  Returns whether the groups have merged."""
         self._count_step()
         self.unmerged += 1
-        if self.taken == self.length or self.taken == self.assumed and not self.strategy.is_streaming:  # a flush costs many rounds
+        may_end = self.taken == self.assumed and not self.strategy.is_streaming  # a flush costs many rounds
+        if self.taken == self.length or may_end:
             self.merge()
             return True
         self.steps += 1

@@ -54,7 +54,8 @@ class RankRounds(Rounds[Weight, Method]):
         return {f"{i}.{weight.name}": real_shape(weight.parameter) for i, weight in enumerate(self.weights)}
 
     def _trainer_options(self) -> Mapping[str, Any]:
-        return merge_options({"optimizer": APPLIES_UPDATES.spec}, {**unrecorded(self.strategy.options), **self.strategy.derived})
+        options = {**unrecorded(self.strategy.options), **self.strategy.derived}
+        return merge_options({"optimizer": APPLIES_UPDATES.spec}, options)
 
     @property
     def closed(self) -> bool:
@@ -105,7 +106,8 @@ class RankRounds(Rounds[Weight, Method]):
         self.steps, self._is_common = self.steps + 1, False
         if self._is_local():
             return self.flat.trainer.step(1.0, None, is_local=True)
-        for weight, before, update in zip(self.weights, self.flat.parts, self._update.split([len(p) for p in self.flat.parts])):
+        updates = self._update.split([len(part) for part in self.flat.parts])
+        for weight, before, update in zip(self.weights, self.flat.parts, updates):
             values = weight.values
             torch.sub(before, update.view(values.shape).copy_(values).view(-1), out=update)
         own = self.flat.weights - self._update
