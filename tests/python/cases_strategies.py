@@ -311,6 +311,16 @@ def test_a_strategy_is_the_wrapper_of_its_name():
     assert torch.equal(*results)
 
 
+def test_diloco_without_arguments_is_the_strategy():
+    results = []
+    for wrap in tally.DiLoCo, lambda *pair: tally.DistributedOptimizer(*pair, strategy="diloco"):
+        optimizer = wrap(sgd(model := net()), model)
+        train(model, optimizer, [step % 7 for step in range(20)])
+        optimizer.close()
+        results.append(weights(model))
+    assert torch.equal(*results)
+
+
 def test_a_strategy_is_refused_where_it_cannot_run():
     model = net()
     for words, options in (("only in tally train", {"strategy": "pdadmm"}), ("only in tally train", {"strategy": "layerwise"}),
