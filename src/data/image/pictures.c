@@ -5,8 +5,10 @@
  *
  * Each image is decoded to planar pixels of `size`, and kept in the block store
  * (cache.c).  The ranks of a machine share those pages, so a process needs only a
- * row and a label per image.  A batch is converted through a lookup table of 256
+ * row, a hash and a label per image.  A batch is converted through a lookup table of 256
  * values, as in images.c.  If any file has 16 bits, all are stored with 16. */
+
+#include "data/image/pictures.h"
 
 #include "base/text.h"
 #include "data/blocks/group.h"
@@ -457,6 +459,23 @@ static tally_status fetch(const tally_source *s, tally_split split,
             tally_image_convert(p->value, p->schema.mean, pixels, s->features, x);
         label[i] = of->label[own];
     }
+    return TALLY_OK;
+}
+
+bool tally_source_is_pictures(const tally_source *s)
+{
+    return s->ops->open == open;
+}
+
+tally_status tally_pictures_hash(const tally_source *s, tally_split split, uint64_t row,
+                                 uint64_t *hash, int32_t *label)
+{
+    const tally_image_samples *of = samples_of(s->inner, split);
+    const uint64_t own = row - of->first;
+
+    if (own >= of->count) return tally_group_refuse_remote();
+    *hash = of->hash[own];
+    *label = of->label[own];
     return TALLY_OK;
 }
 

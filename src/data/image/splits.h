@@ -9,6 +9,7 @@
 typedef struct tally_image_samples {
     const tally_image_cache *cache; /* NULL: the pixels are CIFAR's */
     uint64_t *place; /* owned: a row of its store, or as for tally_cifar_pixels */
+    uint64_t *hash;  /* owned: of the resized pixels */
     int32_t *label;  /* owned */
     size_t count, capacity;
     uint64_t first,

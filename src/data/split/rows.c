@@ -8,6 +8,7 @@
 #include "base/allocation.h"
 #include "base/declaration.h"
 #include "data/holdout.h"
+#include "data/image/pictures.h"
 #include "data/sequences.h"
 #include "data/source.h"
 #include "data/sparse_rows.h"
@@ -20,7 +21,7 @@ static const double max_dense_values = 0x1p28;
 bool tally_source_has_fingerprints(const tally_source *s)
 {
     if (!s->ops || s->train_count > TALLY_RECORDED_SAMPLES_MAX) return false;
-    if (tally_sequences_of(s) || tally_sparse_source_of(s)) return true;
+    if (tally_sequences_of(s) || tally_sparse_source_of(s) || tally_source_is_pictures(s)) return true;
     return s->labels <= 1 && !(s->label_bytes[TALLY_TRAIN] > 0) &&
            !tally_provides(&s->ops->about, NULL, "graph_nodes") &&
            (double)s->train_count * (double)s->features <= max_dense_values;
@@ -72,6 +73,16 @@ static tally_status mark_sparse(reader *r, tally_marked_row *m)
     return TALLY_OK;
 }
 
+static tally_status mark_image(reader *r, tally_marked_row *m)
+{
+    uint64_t row, hash;
+
+    row = *tally_original_rows(r->source, r->split, &m->row, 1, &row);
+    TALLY_TRY(tally_pictures_hash(r->source, r->split, row, &hash, &m->label));
+    m->fingerprint = tally_fingerprint(&hash, sizeof hash, 0);
+    return TALLY_OK;
+}
+
 /* The padding of a text depends on the other texts. */
 static tally_status mark_dense(reader *r, tally_marked_row *m)
 {
@@ -107,6 +118,7 @@ tally_status tally_marked_rows_read(tally_marked_rows *m, const tally_source *s,
     tally_status (*const mark)(reader *, tally_marked_row *) =
         tally_sequences_of(s)       ? mark_sequence
         : tally_sparse_source_of(s) ? mark_sparse
+        : tally_source_is_pictures(s) ? mark_image
                                     : mark_dense;
     __attribute__((cleanup(close_reader)))
     reader r = {s, split,
