@@ -32,6 +32,9 @@ typedef enum files_relation {
 tally_status run_files_compare(const tally_run *run, const json_t *description,
                                bool has_same_path, files_relation *relation);
 
+/* The size of the training files, if this rank knows them; else 0. */
+uint64_t run_files_training_bytes(const tally_run *run);
+
 /* Records the files of a run that has got its folder only after it was opened.  Local. */
 tally_status run_files_record(run_files *f, const tally_source *s);
 
