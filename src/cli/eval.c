@@ -11,6 +11,7 @@
 #include "plan/request/settings.h"
 #include "run/checkpoint/description.h"
 #include "run/config/config.h"
+#include "run/setup/earlier_samples.h"
 #include "run/training/score.h"
 #include "tools/console/command.h"
 #include "tools/console/eval/evaluation.h"
@@ -73,14 +74,20 @@ static tally_status read_split(job *j)
     return cli_split_parse("tally eval", name, &j->split);
 }
 
-static const char *split_label(const job *j)
+static const char *split_label(tally_split split)
 {
-    return j->split == TALLY_VALIDATE ? "validation" : cli_split_names[j->split];
+    return split == TALLY_VALIDATE ? "validation" : cli_split_names[split];
+}
+
+/* A score on training data is called so, whichever option has named the data. */
+static tally_split reported_split(const job *j, const tally_run *run)
+{
+    return run_scores_training_data(run, j->split) ? TALLY_TRAIN : j->split;
 }
 
 static tally_status fail_empty_split(const job *j)
 {
-    return TALLY_FAIL(OPTION, "there are no %s samples; %s", split_label(j),
+    return TALLY_FAIL(OPTION, "there are no %s samples; %s", split_label(j->split),
                       j->split == TALLY_TEST
                           ? "name a file or a folder with --test-data PATH, or choose "
                             "--split validate or --split train"
@@ -177,8 +184,8 @@ static tally_status print_json(const job *j, const tally_run *run, const scores 
                  bits = tally_bits_per_byte(run, j->split, loss);
     json_t *json = json_pack(
         "{s:s, s:o, s:o, s:o, s:o, s:o, s:I, s:I, s:i}", "split",
-        cli_split_names[j->split], "accuracy", cli_json_number(accuracy), "auc",
-        cli_json_number(of->auc), "loss", cli_json_number(loss), "perplexity",
+        cli_split_names[reported_split(j, run)], "accuracy", cli_json_number(accuracy),
+        "auc", cli_json_number(of->auc), "loss", cli_json_number(loss), "perplexity",
         cli_json_number(isnan(bits) ? bits : exp(loss)), "bits_per_byte",
         cli_json_number(bits), "samples", (json_int_t)s->count, "step",
         (json_int_t)of->step, "ranks", run->comm->size);
@@ -211,7 +218,8 @@ static tally_status print_score(const job *j, const tally_run *run, const scores
 
     if (j->json) return print_json(j, run, of, v);
     if (isfinite(loss)) snprintf(text, sizeof text, "%.4f", loss);
-    if (!j->may_train || j->split != TALLY_TRAIN) printf("%s ", split_label(j));
+    if (!j->may_train || j->split != TALLY_TRAIN)
+        printf("%s ", split_label(reported_split(j, run)));
     if (run->f->classifies) printf("accuracy %.2f %%, ", 100 * (double)s->correct / n);
     printf("loss %s", text);
     if (!isnan(bits))

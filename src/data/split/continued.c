@@ -3,9 +3,10 @@
  *     trained on before     training
  *     held out before       validation
  *     new                   validation for a stratified share of them, else training
+ *     new or edited         training
  *
  * Duplicates stay together.  A sample that has moved from the training set into the source's own validation or
- * test set is omitted there. */
+ * test set is omitted there, as is any trained sample in a set that is new to an evaluation. */
 
 #include "data/split/continued.h"
 
@@ -16,9 +17,9 @@
 #include "data/order/layout.h"
 #include "data/source.h"
 #include "data/split/renumbered.h"
-#include "data/split/rows.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 static tally_status refuse_memory(const tally_source *s)
 {
@@ -37,12 +38,65 @@ static void add_swap(tally_strbuf *swaps, tally_split split, uint64_t a, uint64_
 
 /* ---- the source's own validation and test sets ---- */
 
-/* Swaps the moved rows to the end of their sets.  A duplicate of a present training row has not moved: the user
- * has put it into both sets. */
-static tally_status omit_moved_rows(const tally_source *s,
-                                    const tally_continued_split *c,
-                                    const tally_marked_rows *training,
-                                    uint64_t omitted[3], tally_strbuf *swaps)
+/* A duplicate of a present training row has not moved: the user has put it into both sets. */
+static void mark_moved(bool *is_omitted, const tally_marked_rows *m,
+                       const tally_split_record *earlier,
+                       const tally_fingerprints *present)
+{
+    for (size_t i = 0; i < m->count; i++) {
+        const uint64_t fingerprint = m->at[i].fingerprint;
+
+        is_omitted[i] =
+            tally_fingerprints_has(&earlier->of[TALLY_TEST], fingerprint) ||
+            (tally_fingerprints_has(&earlier->of[TALLY_TRAIN], fingerprint) &&
+             !tally_fingerprints_has(present, fingerprint));
+    }
+}
+
+/* An evaluation scores the run's own set as the run did.  Data with few distinct samples has duplicates in any
+ * set, and omitting them would bias the score.  Returns whether it is mostly training data, which the user
+ * then means to score. */
+static bool mark_evaluated(bool *is_omitted, const tally_marked_rows *m,
+                           const tally_continued_split *c, tally_split split)
+{
+    size_t trained = 0;
+
+    for (size_t i = 0; i < m->count; i++)
+        trained +=
+            tally_fingerprints_has(&c->earlier->of[TALLY_TRAIN], m->at[i].fingerprint);
+    const bool is_own = m->order == c->summary.order[split];
+
+    if (!is_own && tally_duplicates_are_chance(&c->summary, trained, m->count))
+        return false;
+    if (!is_own && 2 * trained > m->count) return true;
+    for (size_t i = 0; i < m->count; i++)
+        is_omitted[i] = tally_fingerprints_has(
+            &c->earlier->of[is_own ? TALLY_TEST : TALLY_TRAIN], m->at[i].fingerprint);
+    return false;
+}
+
+/* Returns their number. */
+static size_t move_to_end(const bool *is_omitted, size_t rows, tally_split split,
+                          tally_strbuf *swaps)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < rows; i++)
+        count += is_omitted[i];
+    for (size_t i = 0, last = rows; i < rows - count; i++) {
+        if (!is_omitted[i]) continue;
+        while (is_omitted[last - 1])
+            last--;
+        add_swap(swaps, split, i, --last);
+    }
+    return count;
+}
+
+static tally_status omit_trained_rows(const tally_source *s,
+                                      const tally_continued_split *c,
+                                      const tally_marked_rows *training,
+                                      uint64_t omitted[3], bool is_trained[3],
+                                      tally_strbuf *swaps)
 {
     TALLY_SCOPED_FINGERPRINTS present = {0};
 
@@ -53,46 +107,67 @@ static tally_status omit_moved_rows(const tally_source *s,
         TALLY_SCOPED_MARKED_ROWS m = {0};
 
         TALLY_TRY(tally_marked_rows_read(&m, s, split));
-        TALLY_SCOPED bool *has_moved = tally_allocate(m.count, sizeof *has_moved);
+        TALLY_SCOPED bool *is_omitted = tally_allocate(m.count, sizeof *is_omitted);
 
-        if (!has_moved) return refuse_memory(s);
-        for (size_t i = 0; i < m.count; i++) {
-            const uint64_t fingerprint = m.at[i].fingerprint;
-
-            has_moved[i] =
-                tally_fingerprints_has(&c->earlier->of[TALLY_TEST], fingerprint) ||
-                (!c->scores_given &&
-                 tally_fingerprints_has(&c->earlier->of[TALLY_TRAIN], fingerprint) &&
-                 !tally_fingerprints_has(&present, fingerprint));
-            omitted[split] += has_moved[i];
-        }
-        for (size_t i = 0, last = m.count; i < m.count - omitted[split]; i++) {
-            if (!has_moved[i]) continue;
-            while (has_moved[last - 1])
-                last--;
-            add_swap(swaps, split, i, --last);
-        }
+        if (!is_omitted) return refuse_memory(s);
+        if (c->is_evaluation)
+            is_trained[split] = mark_evaluated(is_omitted, &m, c, split);
+        else
+            mark_moved(is_omitted, &m, c->earlier, &present);
+        if (split == TALLY_TEST && c->omits_test) memset(is_omitted, true, m.count);
+        omitted[split] = move_to_end(is_omitted, m.count, split, swaps);
     }
     return TALLY_OK;
+}
+
+/* ---- the training set ---- */
+
+/* A rolling window has lost one end of the earlier rows, and has all its new rows beyond the other end.  Edited
+ * rows would lie among the recorded ones, or in the place of an end. */
+static bool is_window(const tally_marked_rows *m, const tally_continued_split *c,
+                      size_t known, bool grows_at_end)
+{
+    const tally_marked_row *kept = grows_at_end ? m->at : m->at + m->count - known;
+    const uint64_t oldest = grows_at_end ? c->summary.first : c->summary.last,
+                   newest = grows_at_end ? c->summary.last : c->summary.first;
+
+    for (size_t i = 0; i < known; i++)
+        if (kept[i].fingerprint == oldest ||
+            tally_split_record_find(c->earlier, kept[i].fingerprint) ==
+                TALLY_UNRECORDED)
+            return false;
+    return known && kept[grows_at_end ? known - 1 : 0].fingerprint == newest;
 }
 
 tally_status tally_split_match_find(tally_split_match *m, const tally_source *s,
                                     const tally_continued_split *c)
 {
     TALLY_SCOPED_MARKED_ROWS rows = {0};
+    TALLY_SCOPED_FINGERPRINTS trained = {0};
     TALLY_SCOPED_STRBUF swaps = {0};
     uint64_t omitted[3] = {0};
 
     TALLY_TRY(tally_marked_rows_read(&rows, s, TALLY_TRAIN));
-    TALLY_TRY(omit_moved_rows(s, c, &rows, omitted, &swaps));
-    *m = (tally_split_match){.order = rows.order,
-                             .moved = omitted[TALLY_VALIDATE] + omitted[TALLY_TEST]};
+    *m = (tally_split_match){.order = rows.order};
+    TALLY_TRY(omit_trained_rows(s, c, &rows, omitted, m->is_trained, &swaps));
+    m->moved = omitted[TALLY_VALIDATE] + omitted[TALLY_TEST];
     for (size_t i = 0; i < rows.count; i++) {
         const int split = tally_split_record_find(c->earlier, rows.at[i].fingerprint);
 
+        if (split == TALLY_TRAIN)
+            tally_fingerprints_add(&trained, rows.at[i].fingerprint);
         m->held_out += split == TALLY_VALIDATE;
         m->fresh += split == TALLY_UNRECORDED;
     }
+    TALLY_TRY(tally_fingerprints_sort(&trained));
+    const size_t found = tally_fingerprints_count(&trained),
+                 known = rows.count - m->fresh;
+
+    m->shares_most = 2 * found >= c->summary.trained &&
+                     !tally_duplicates_are_chance(&c->summary, known, rows.count);
+    m->replaces = m->fresh && found < c->summary.trained &&
+                  !is_window(&rows, c, known, true) &&
+                  !is_window(&rows, c, known, false);
     return TALLY_OK;
 }
 
@@ -219,7 +294,7 @@ static tally_status choose_held_out(const tally_source *s, tally_marked_rows *m,
     if (!samples || !is_held_out || !is_drawn) return refuse_memory(s);
     list_untrained(&k, m, c);
     keep_earlier(&k, m->count, c);
-    if (c->is_new_run) TALLY_TRY(add_new(&k, s, c->size));
+    if (c->is_new_run && !c->may_be_edited) TALLY_TRY(add_new(&k, s, c->size));
     c->held_out = k.held_out;
     TALLY_TRY(find_drawn(s, c, is_drawn));
     for (size_t row = 0, other = 0; row < m->count; row++) {
@@ -237,7 +312,7 @@ tally_status tally_source_continue_split(tally_source *s, tally_continued_split 
     TALLY_SCOPED_STRBUF swaps = {0};
 
     TALLY_TRY(tally_marked_rows_read(&rows, s, TALLY_TRAIN));
-    TALLY_TRY(omit_moved_rows(s, c, &rows, c->omitted, &swaps));
+    TALLY_TRY(omit_trained_rows(s, c, &rows, c->omitted, (bool[3]){0}, &swaps));
     if (c->size > 0) TALLY_TRY(choose_held_out(s, &rows, c, &swaps));
     TALLY_TRY(tally_strbuf_status(&swaps));
     return swaps.n

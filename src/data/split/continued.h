@@ -3,14 +3,16 @@
 #ifndef TALLY_DATA_SPLIT_CONTINUED_H
 #define TALLY_DATA_SPLIT_CONTINUED_H
 
-#include "data/split/fingerprints.h"
+#include "data/split/summary.h"
 
 typedef struct tally_continued_split {
     const tally_split_record *earlier;
-    bool
-        scores_given; /* the source's own sets keep their trained samples, unless the record omits them */
-    double size;     /* of the validation set, as in data/holdout.h */
-    uint64_t seed;   /* with which the sampler holds rows out */
+    tally_rows_summary summary; /* of the earlier run */
+    bool is_evaluation;
+    bool may_be_edited; /* unrecorded rows may be trained ones with other values */
+    bool omits_test;    /* so may all of the test set */
+    double size;        /* of the validation set, as in data/holdout.h */
+    uint64_t seed;      /* with which the sampler holds rows out */
     bool is_new_run; /* otherwise only recorded samples are held out, and all of them */
     bool has_blocks; /* the sampler will follow the blocks */
 
@@ -22,11 +24,16 @@ typedef struct tally_continued_split {
 typedef struct tally_split_match {
     uint64_t order; /* see tally_marked_rows */
     size_t held_out,
-        fresh;    /* rows of the training set that were held out, and that are new */
-    size_t moved; /* rows of the other sets that have left the training set */
+        fresh; /* rows of the training set that were held out, and that are new */
+    bool shares_most; /* it has most of the trained rows, and not by chance */
+    bool
+        replaces; /* trained rows are gone, and the new ones may be what has become of them */
+    size_t moved; /* rows of the other sets that are to be omitted */
+    bool is_trained
+        [3]; /* in an evaluation, most rows of this set are, and none is omitted */
 } tally_split_match;
 
-/* It needs only the first two fields of c. */
+/* It needs only the first three fields of c. */
 tally_status tally_split_match_find(tally_split_match *m, const tally_source *s,
                                     const tally_continued_split *c);
 

@@ -10,7 +10,6 @@
 #include "data/holdout.h"
 #include "data/image/pictures.h"
 #include "data/sequences.h"
-#include "data/source.h"
 #include "data/sparse_rows.h"
 #include "data/split/renumbered.h"
 
@@ -18,13 +17,24 @@
 
 static const double max_dense_values = 0x1p28;
 
+static bool is_dense(const tally_source *s)
+{
+    return !tally_sequences_of(s) && !tally_sparse_source_of(s) &&
+           !tally_source_is_pictures(s);
+}
+
 bool tally_source_has_fingerprints(const tally_source *s)
 {
-    if (!s->ops || s->train_count > TALLY_RECORDED_SAMPLES_MAX) return false;
-    if (tally_sequences_of(s) || tally_sparse_source_of(s) || tally_source_is_pictures(s)) return true;
-    return s->labels <= 1 && !(s->label_bytes[TALLY_TRAIN] > 0) &&
-           !tally_provides(&s->ops->about, NULL, "graph_nodes") &&
-           (double)s->train_count * (double)s->features <= max_dense_values;
+    return s->ops &&
+           (!is_dense(s) || (s->labels <= 1 && !(s->label_bytes[TALLY_TRAIN] > 0) &&
+                             !tally_provides(&s->ops->about, NULL, "graph_nodes")));
+}
+
+bool tally_source_fits_record(const tally_source *s)
+{
+    return s->train_count <= TALLY_RECORDED_SAMPLES_MAX &&
+           (!is_dense(s) ||
+            (double)s->train_count * (double)s->features <= max_dense_values);
 }
 
 /* ---- one row ---- */
@@ -116,10 +126,10 @@ tally_status tally_marked_rows_read(tally_marked_rows *m, const tally_source *s,
                              [TALLY_VALIDATE] = s->validate_count,
                              [TALLY_TEST] = s->test_count};
     tally_status (*const mark)(reader *, tally_marked_row *) =
-        tally_sequences_of(s)       ? mark_sequence
-        : tally_sparse_source_of(s) ? mark_sparse
+        tally_sequences_of(s)         ? mark_sequence
+        : tally_sparse_source_of(s)   ? mark_sparse
         : tally_source_is_pictures(s) ? mark_image
-                                    : mark_dense;
+                                      : mark_dense;
     __attribute__((cleanup(close_reader)))
     reader r = {s, split,
                 tally_allocate(mark == mark_dense ? s->features : 0, sizeof *r.dense)};
@@ -141,42 +151,4 @@ void tally_marked_rows_close(tally_marked_rows *m)
 {
     free(m->at);
     *m = (tally_marked_rows){0};
-}
-
-static tally_status add_omitted(tally_fingerprints *f, const tally_source *s,
-                                const tally_sampler *p)
-{
-    TALLY_SCOPED_MARKED_ROWS m = {0};
-
-    TALLY_TRY(tally_marked_rows_read(&m, s, TALLY_TEST));
-    for (size_t i = p->test_count; i < m.count; i++)
-        tally_fingerprints_add(f, m.at[i].fingerprint);
-    return TALLY_OK;
-}
-
-tally_status tally_rows_record_print(tally_split_record *r, const tally_source *s,
-                                     const tally_sampler *p, json_t **json)
-{
-    TALLY_SCOPED_MARKED_ROWS m = {0};
-    TALLY_SCOPED bool *is_held_out =
-        tally_allocate(s->train_count, sizeof *is_held_out);
-    tally_sampler alone = *p;
-
-    if (!is_held_out)
-        return TALLY_FAIL(MEMORY, "no memory for a list of %zu samples",
-                          s->train_count);
-    TALLY_TRY(tally_marked_rows_read(&m, s, TALLY_TRAIN));
-    alone.size = 1;
-    for (uint64_t i = 0, row; p->held_out && i < p->validate_count; i++) {
-        tally_sampler_rows(&alone, TALLY_VALIDATE, 0, i, 1, &row);
-        is_held_out[row] = true;
-    }
-    for (size_t i = 0; i < m.count; i++)
-        tally_fingerprints_add(&r->of[is_held_out[i] ? TALLY_VALIDATE : TALLY_TRAIN],
-                               m.at[i].fingerprint);
-    if (p->test_count < s->test_count) TALLY_TRY(add_omitted(&r->of[TALLY_TEST], s, p));
-    *json = tally_split_record_print(r);
-    if (json_object_set_new(*json, "order", json_integer((json_int_t)m.order)))
-        return TALLY_FAIL(MEMORY, "no memory for a record of samples");
-    return TALLY_OK;
 }

@@ -1,10 +1,10 @@
 /* earlier_samples.c — which samples the weights of a run have been trained on.
  *
- *     "samples": {"training": ..., "validation": ..., "test": ..., "order": ...}
+ *     "samples": {"training": ..., "validation": ..., "test": ..., ...}
  *
  * The description has the fingerprints of the rows that this run or an earlier one has trained on, and of those
- * that it holds out.  A text and a graph keep such a record in their schemas.  Without one, the files tell whether
- * the data is the same, has changed, or is unrelated. */
+ * that it holds out.  A text and a graph keep such a record in their schemas.  Without one, the files and the
+ * statistics in the schema tell whether the data is the same, has changed, or is unrelated. */
 
 #include "run/setup/earlier_samples.h"
 
@@ -14,24 +14,27 @@
 #include "base/spec/pairs.h"
 #include "base/text.h"
 #include "comm/collective/butterfly/merge.h"
+#include "data/files/list.h"
 #include "data/holdout.h"
 #include "data/json.h"
 #include "data/source.h"
-#include "data/split/rows.h"
+#include "data/split/statistics.h"
 #include "plan/request/stored_source.h"
 #include "run/checkpoint/description.h"
 #include "run/data/files.h"
 #include "run/data/order.h"
 #include "run/internals.h"
+#include "run/plan/request.h"
 #include "run/setup/sample_recovery.h"
 #include "train/research/task/task.h"
 
 #include <string.h>
 
-/* The samples of meta-learning are episodes, which draw from all rows. */
+/* The samples of meta-learning are episodes, which draw from all rows.  An evaluation records nothing. */
 static bool has_fingerprints(const tally_run *run)
 {
     return tally_source_has_fingerprints(&run->source) &&
+           (run->like || tally_source_fits_record(&run->source)) &&
            !tally_spec_provides(&tally_task_family, run->options->task, "episodes");
 }
 
@@ -62,6 +65,39 @@ static tally_status compare_files(const tally_run *run,
     const uint64_t hash = run_earlier_data_hash(run, description);
 
     if (hash) *relation = hash == run->source.hash ? FILES_IDENTICAL : FILES_CHANGED;
+    return TALLY_OK;
+}
+
+/* The size of the training data over that of the earlier run, or 0.  An export has no list of files. */
+static double find_growth(const tally_run *run, const json_t *description)
+{
+    const json_t *sets = json_object_get(json_object_get(description, "files"), "sets");
+    const json_t *training =
+        json_object_get(json_array_get(sets, 0), tally_split_words[TALLY_TRAIN]);
+    const double before = json_number_value(
+        training
+            ? json_object_get(training, "bytes")
+            : json_object_get(json_object_get(description, "schema"), "input_bytes"));
+
+    return before > 0 ? (double)run_files_training_bytes(run) / before : 0;
+}
+
+/* Files under another name may be a changed copy.  If a record tells the unchanged rows, only edited columns
+ * remain to be found.  Only rank 0 looks. */
+static tally_status compare_statistics(const tally_run *run, const json_t *description,
+                                       bool is_exact, files_relation *files)
+{
+    const tally_source *s = &run->source;
+    bool may_have;
+
+    if (*files != FILES_UNRELATED || run->comm->rank != 0 ||
+        !tally_source_has_fingerprints(s) || (is_exact && s->shape[0]) ||
+        !stored_source_has_files(run->options->data) || !run_reads_any_row(run))
+        return TALLY_OK;
+    TALLY_TRY(tally_statistics_match(s, json_object_get(description, "schema"),
+                                     is_exact ? 0 : find_growth(run, description),
+                                     &may_have));
+    if (may_have) *files = FILES_CHANGED;
     return TALLY_OK;
 }
 
@@ -113,7 +149,7 @@ static bool would_validate_duplicates(const tally_run *run, const tally_split_re
            tally_fingerprints_intersect(&r->of[TALLY_VALIDATE], &r->of[TALLY_TRAIN]);
 }
 
-/* Otherwise an evaluation scores the test files that it is given as they are. */
+/* A hash of each image selects it, so an edit draws it anew. */
 static bool draws_test_set(const char *spec)
 {
     char value[TALLY_PATH_MOST];
@@ -123,28 +159,27 @@ static bool draws_test_set(const char *spec)
 }
 
 /* Other data options may give the same files other features, so that no sample is recognized. */
-static tally_status compare_rows(const tally_run *run,
-                                 const tally_saved_schema *earlier,
-                                 const json_t *record, files_relation files,
-                                 earlier_samples *e)
+static tally_status compare_rows(const tally_run *run, const json_t *record,
+                                 files_relation files, earlier_samples *e)
 {
     const tally_split_match *match = &e->match;
 
-    e->split.scores_given = run->like && !earlier->has_same_data &&
-                            files != FILES_IDENTICAL &&
-                            !draws_test_set(run->options->data);
+    e->split.summary = tally_rows_summary_parse(record);
+    e->split.is_evaluation = run->like != NULL;
     TALLY_TRY(tally_split_match_find(&e->match, &run->source, &e->split));
-    const bool is_same =
-        match->order == (uint64_t)json_integer_value(json_object_get(record, "order"));
+    const bool is_same = match->order == e->split.summary.order[TALLY_TRAIN];
     const bool has_known = match->fresh < run->source.train_count;
 
-    e->follows_record = match->moved || (has_known && (e->follows_record || !is_same));
+    e->split.may_be_edited =
+        match->replaces && (files != FILES_UNRELATED || match->shares_most);
+    e->split.omits_test = e->split.may_be_edited && !match->shares_most &&
+                          run->source.test_count && draws_test_set(run->options->data);
+    e->follows_record = match->moved || e->split.omits_test ||
+                        (has_known && (e->follows_record || !is_same));
     if (is_same && !would_validate_duplicates(run, &e->record))
         e->relation = SAMPLES_SAME;
     else if (e->follows_record)
         e->relation = SAMPLES_CONTINUED;
-    else if (files == FILES_CHANGED && earlier->has_same_data)
-        e->relation = SAMPLES_UNRELATED;
     return TALLY_OK;
 }
 
@@ -160,10 +195,8 @@ static bool has_other_size(const tally_run *run, const json_t *description)
     return false;
 }
 
-static tally_status compare_samples(const tally_run *run,
-                                    const tally_saved_schema *earlier,
-                                    const json_t *description, const json_t *record,
-                                    files_relation files)
+static tally_status compare_samples(const tally_run *run, const json_t *description,
+                                    const json_t *record, files_relation files)
 {
     earlier_samples *e = run_internals_of(run)->samples;
     const bool was_continued =
@@ -184,7 +217,7 @@ static tally_status compare_samples(const tally_run *run,
         was_continued || is_resized || would_validate_duplicates(run, &e->record);
     return files == FILES_IDENTICAL && !e->follows_record
                ? TALLY_OK
-               : compare_rows(run, earlier, record, files, e);
+               : compare_rows(run, record, files, e);
 }
 
 /* ---- the three uses of an earlier run ---- */
@@ -202,19 +235,52 @@ static tally_status resume(const tally_run *run, const json_t *description)
     return tally_split_record_parse(&e->record, usable_record(description));
 }
 
+/* Whether one file stands for both the training set and the test set, as in tools/console/eval/test_data.c. */
+static bool tests_whole_file(const char *spec)
+{
+    char training[TALLY_PATH_MOST], test[TALLY_PATH_MOST];
+
+    return (stored_spec_value(spec, "train", training) ||
+            stored_spec_value(spec, "file", training)) &&
+           stored_spec_value(spec, "test", test) && strcmp(training, test) == 0 &&
+           stored_source_file_bytes(spec, &(tally_status){0}) > 0;
+}
+
+/* All ranks must find the same record without communication, so they must see the same files. */
+static bool may_recover(const tally_run *run)
+{
+    return run->comm->nodes <= 1 && has_record(run) &&
+           (request_overrides(run->config, "data.test") ||
+            request_overrides(run->config, "data.validation"));
+}
+
 /* Nothing tells which samples of other files a run without a record has not seen. */
 static tally_status evaluate(const tally_run *run, const tally_saved_schema *earlier,
                              const json_t *description)
 {
     earlier_samples *e = run_internals_of(run)->samples;
-    const json_t *record = usable_record(description);
+    const json_t *stored = usable_record(description);
+    json_auto_t *recovered =
+        !stored && may_recover(run)
+            ? run_recover_samples_locally(run, earlier, description)
+            : NULL;
+    const json_t *record = stored ? stored : recovered;
+    const bool is_whole = tests_whole_file(run->options->data);
     files_relation files = FILES_UNRELATED;
 
     TALLY_TRY(compare_files(run, earlier, description, &files));
-    TALLY_TRY(compare_samples(run, earlier, description, record, files));
+    /* The hash of the data may ignore a test file that is also the training file. */
+    if (files == FILES_IDENTICAL && is_whole) files = FILES_SAME;
+    TALLY_TRY(compare_statistics(run, description, true, &files));
+    TALLY_TRY(compare_samples(run, description, record, files));
     if (!record && e->relation == SAMPLES_UNRELATED &&
         json_object_get(description, "files"))
         e->relation = SAMPLES_UNKNOWN;
+    memcpy(e->is_trained, e->match.is_trained, sizeof e->is_trained);
+    if (is_whole && (record ? e->split.may_be_edited : files != FILES_UNRELATED)) {
+        e->is_trained[TALLY_TEST] = true;
+        e->follows_record = false;
+    }
     return TALLY_OK;
 }
 
@@ -231,17 +297,21 @@ static tally_status begin(tally_run *run, const tally_saved_schema *earlier,
     TALLY_TRY(tally_agree(run->comm,
                           has_data ? compare_files(run, earlier, description, &files)
                                    : TALLY_OK));
-    uint64_t merged = files;
-
-    TALLY_TRY(tally_merge_max(run->comm, &merged));
-    files = (files_relation)merged;
     TALLY_TRY(run_recover_samples(
         run, earlier,
         !record && files != FILES_IDENTICAL && has_record(run) ? description : NULL,
         &recovered));
+    if (recovered) record = recovered;
+    TALLY_TRY(tally_agree(
+        run->comm, has_data ? compare_statistics(run, description,
+                                                 record && has_record(run), &files)
+                            : TALLY_OK));
+    uint64_t merged = files;
+
+    TALLY_TRY(tally_merge_max(run->comm, &merged));
+    files = (files_relation)merged;
     TALLY_TRY(tally_agree(run->comm,
-                          has_data ? compare_samples(run, earlier, description,
-                                                     record ? record : recovered, files)
+                          has_data ? compare_samples(run, description, record, files)
                                    : TALLY_OK));
     merged = e->relation;
     TALLY_TRY(tally_merge_max(run->comm, &merged));
@@ -290,6 +360,13 @@ tally_status run_check_scored_split(const tally_run *run, tally_split split)
 {
     if (!run->like) return TALLY_OK;
     return tally_agree(run->crew, run->crew->rank ? TALLY_OK : check_split(run, split));
+}
+
+bool run_scores_training_data(const tally_run *run, tally_split split)
+{
+    const earlier_samples *e = run_internals_of(run)->samples;
+
+    return e && e->is_trained[split];
 }
 
 /* ---- storing ---- */

@@ -26,6 +26,8 @@ typedef struct earlier_samples {
     tally_continued_split split;
     bool follows_record;
     bool has_overlap; /* a text or a graph holds out what may have been trained on */
+    bool
+        is_trained[3]; /* an evaluation scores this set, although it is training data */
 } earlier_samples;
 
 /* Compares the open data with that of the run that is resumed, evaluated or gives the initial weights.
@@ -38,6 +40,9 @@ const char *run_overlap_advice(const tally_run *run);
 
 /* Returns TALLY_MISMATCH if an evaluation may score trained samples as this split.  Collective. */
 tally_status run_check_scored_split(const tally_run *run, tally_split split);
+
+/* Whether an evaluation's score on this split is one on training data.  Rank 0 knows. */
+bool run_scores_training_data(const tally_run *run, tally_split split);
 
 /* Adds the record of this run's samples to its description.  Fails as fetch does.  Local. */
 tally_status run_describe_samples(const tally_run *run, json_t *description);

@@ -90,7 +90,8 @@ static tally_status inherit_nothing(tally_run *run, tally_saved_schema *earlier)
 /* Unless the user asks for it, a handful of rows does not choose the model. */
 static bool has_few_untrained(const tally_run *run, const earlier_samples *e)
 {
-    const size_t held_out = e->match.held_out, fresh = e->match.fresh;
+    const size_t held_out = e->match.held_out,
+                 fresh = e->split.may_be_edited ? 0 : e->match.fresh;
 
     if (run->options->early_stop || request_overrides(run->config, "validate"))
         return !held_out && fresh < 2;

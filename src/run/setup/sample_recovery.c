@@ -15,7 +15,7 @@
 #include "data/json.h"
 #include "data/order/order.h"
 #include "data/source.h"
-#include "data/split/rows.h"
+#include "data/split/summary.h"
 #include "plan/request/stored_source.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/description.h"
@@ -129,28 +129,30 @@ static tally_status repeat_split(tally_source *s, const tally_saved_schema *earl
     return tally_rows_record_print(&record, s, &sampler, json);
 }
 
-static char *recover(const tally_run *run, const tally_saved_schema *earlier,
-                     const json_t *description)
+json_t *run_recover_samples_locally(const tally_run *run,
+                                    const tally_saved_schema *earlier,
+                                    const json_t *description)
 {
     __attribute__((cleanup(tally_source_close))) tally_source s = {0};
-    json_auto_t *record = NULL;
+    json_t *record = NULL;
 
     if (json_object_get(description, CONTINUED_SPLIT_KEY) ||
         has_own_record(tally_description_option(description, "data")) ||
-        !open_earlier_data(&s, run, description) || !tally_source_has_fingerprints(&s))
+        !open_earlier_data(&s, run, description) ||
+        !tally_source_has_fingerprints(&s) || !tally_source_fits_record(&s))
         return NULL;
-    if (!repeat_split(&s, earlier, description, &record))
-        return json_dumps(record, JSON_COMPACT);
-    tally_error_clear();
-    return NULL;
+    if (repeat_split(&s, earlier, description, &record)) tally_error_clear();
+    return record;
 }
 
 tally_status run_recover_samples(tally_run *run, const tally_saved_schema *earlier,
                                  const json_t *description, json_t **record)
 {
     tally_comm *c = run->comm;
-    TALLY_SCOPED char *text =
-        c->rank == 0 && description ? recover(run, earlier, description) : NULL;
+    json_auto_t *own = c->rank == 0 && description
+                           ? run_recover_samples_locally(run, earlier, description)
+                           : NULL;
+    TALLY_SCOPED char *text = own ? json_dumps(own, JSON_COMPACT) : NULL;
     uint64_t bytes = text ? strlen(text) : 0;
 
     *record = NULL;

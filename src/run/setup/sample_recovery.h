@@ -10,7 +10,12 @@
 /* 0 if neither its description nor a checkpoint tells.  Local. */
 uint64_t run_earlier_data_hash(const tally_run *run, const json_t *description);
 
-/* *record <- that of its rows, or NULL.  Only the description of rank 0 counts, and may be NULL.  Collective. */
+/* Returns the record of its rows, or NULL. */
+json_t *run_recover_samples_locally(const tally_run *run,
+                                    const tally_saved_schema *earlier,
+                                    const json_t *description);
+
+/* *record <- the one that rank 0 finds.  Only its description counts, and may be NULL.  Collective. */
 tally_status run_recover_samples(tally_run *run, const tally_saved_schema *earlier,
                                  const json_t *description, json_t **record);
 

@@ -109,6 +109,86 @@ same --init-from first.safetensors --data reversed.csv --label kind
 rows 220 | table
 unvalidated --init-from first.safetensors "${data[@]}"
 
+# Edited rows are not new, whatever the file's name.
+round() { awk -F, -v OFS=, "$1"' { $1 = sprintf("%.2f", $1) } 1'; }
+rows 400 | table
+first "${data[@]}"
+rows 400 | round 1 | table
+unvalidated --init-from first "${data[@]}"
+expect 8 "may have been trained on the validation samples" "$TALLY" eval first
+mv table.csv edited.csv
+unvalidated --init-from first --data edited.csv --label kind
+for edited in "NR % 3 == 0" "NR <= 150" "NR > 250"; do
+    rows 400 | round "$edited" | table
+    second "${data[@]}"
+    equal "$(field validate_loss <out)" "$(validation loss first)" "the validation loss after an edit of $edited"
+done
+
+# Those of a rolling window are.
+for window in "301 700" "-300 100"; do
+    # shellcheck disable=SC2086
+    rows $window | sed '/^0,/d' | table
+    second "${data[@]}"
+    equal "$(validation samples second)" $(($(validation samples first) + 30)) "the validation set of rows $window"
+done
+
+# Without a record and the earlier file, the statistics of the columns tell related data.
+noise() { awk -v n="$1" -v seed="$2" -v shift="${3:-0}" 'BEGIN {
+    for (i = 0; i < n * 9; i++) {
+        seed = seed * 16807 % 2147483647
+        if (i % 9 < 8) printf "%.5f,", seed / 2147483647 + shift; else print "c" seed % 3
+    } }'; }
+wide=(--data wide.csv --label 9)
+noise 300 1 >gone.csv
+first --data gone.csv --label 9
+"$TALLY" export first -o wide.safetensors >out 2>&1 || fail "export: $(<out)"
+noise 700 1 >wide.csv
+equal "$(score samples wide.safetensors --test-data wide.csv)" 430 "eval of an export beside its training file"
+rm gone.csv
+for related in "noise 300 1; noise 200 2 1" "noise 200 2 1; noise 300 1" "noise 500 1 | sort" "noise 250 1"; do
+    eval "$related" >wide.csv
+    unvalidated --init-from wide.safetensors "${wide[@]}"
+done
+for other in "300 2" "120 3" "900 4 0.2"; do
+    # shellcheck disable=SC2086
+    noise $other >wide.csv
+    second --init-from wide.safetensors "${wide[@]}"
+    [[ -n $(field validate_loss <out) ]] || fail "other data, $other, has no validation set"
+done
+
+# eval omits the trained rows of a named file.  If they are most of it, it reports a training score.
+reports() {
+    "$TALLY" eval "${@:3}" >out 2>err
+    grep -q "^$1 accuracy .* on $2 samples" out || fail "eval ${*:3}: $(head -n 1 out) $(<err)"
+}
+noise 400 1 >wide.csv
+reports train 400 wide.safetensors --test-data wide.csv
+rows 200 | table
+first "${data[@]}"
+reports train 200 first --test-data table.csv
+rows 400 | table grown.csv
+reports test 220 first --test-data grown.csv
+reports validation 220 first --validation-data grown.csv
+reports train 400 first --data grown.csv --split train
+rows 200 | round "NR > 80" | table edited.csv
+reports train 200 first --test-data edited.csv
+rows 200 | round 1 | table edited.csv
+reports train 200 first --test-data edited.csv
+rows 191 250 | table test.csv
+first "${data[@]}" --validate 0
+reports test 50 first --test-data test.csv
+"$TALLY" eval first --test-data table.csv --json 2>err | grep -q '"split":"train"' || fail "the split in JSON"
+
+# The run's own test set, and duplicates that any sample of this data would have, are scored whole.
+first "${data[@]}" --test-data test.csv
+reports test 60 first
+reports test 60 first --test-data test.csv
+coarse() { rows "$@" | awk -F, '{ printf "%.1f,%.0f,%s\n", $1, $2, $3 }'; }
+coarse 200 | table
+coarse 201 300 | table test.csv
+first "${data[@]}"
+reports test 100 first --test-data test.csv
+
 # A task with targets of its own records the rows too, and one with episodes holds out no rows.
 rows 200 | sed '0~3s/c.$/c2/' | table
 first "${data[@]}" --task multitask --validate 0.2
@@ -183,8 +263,8 @@ equal "$(score loss second)" "$(field test_loss <out)" "eval of a larger test se
 
 image() {
     printf 'BM\x3a\0\0\0\0\0\0\0\x36\0\0\0\x28\0\0\0\x01\0\0\0\x01\0\0\0\x01\0\x18\0'
-    head -c 24 /dev/zero
-    printf '%03d\0' "$1"
+    printf '\0%.0s' {1..24}
+    printf '%03x\0' "$1"
 }
 mkdir -p photos/{cat,dog}
 for i in {1..40}; do image "$i" >"photos/cat/$i.bmp" && image $((100 + i)) >"photos/dog/$i.bmp"; done
@@ -194,4 +274,22 @@ mv photos/cat/9.bmp photos/cat/0.bmp
 same "${data[@]}"
 second "${data[@]}" --data.test 0.5 --validate 0
 (($(score samples second) < 25)) || fail "a larger test set has trained images"
+
+# Edited images would fall into the test set anew.
+for i in {1..40}; do image $((200 + i)) >"photos/cat/$i.bmp" && image $((300 + i)) >"photos/dog/$i.bmp"; done
+rm photos/cat/0.bmp
+second "${data[@]}"
+[[ -z $(field validate_loss <out)$(field test_loss <out) ]] || fail "edited images are scored"
+expect 2 "no test samples" "$TALLY" eval first
+expect 2 "no test samples" "$TALLY" eval second
+
+# These have more than 2^28 values.
+export TALLY_CACHE=$work/cache
+add_images() { for i in $(seq "$@"); do image "$i" >"large/$((i % 2))/$i.bmp"; done; }
+mkdir -p large/{0,1}
+add_images 1800
+data=(--data "images:dir=large,size=224,test=0" --validate 20)
+first "${data[@]}" --model softmax --batch-size 1
+add_images 1801 1810
+same "${data[@]}" --batch-size 1
 finish

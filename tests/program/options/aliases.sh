@@ -93,7 +93,7 @@ ranks 4 train --data penguins.csv --label species --optimizer adamw --lr 1e-3 --
     --output runs/p --validate 0 --epochs 30 --threads 1 --quiet || fail "train on a table"
 accuracy=$("$TALLY" eval --checkpoint runs/p --split train --batch-size 7 --json | field accuracy)
 awk -v accuracy="$accuracy" 'BEGIN { exit !(accuracy > 0.9) }' || fail "accuracy $accuracy on the table"
-"$TALLY" eval runs/p --test-data penguins.csv | grep -q "^test accuracy .* on 200 samples" || fail "eval RUN"
+"$TALLY" eval runs/p --test-data penguins.csv | grep -q "^train accuracy .* on 200 samples" || fail "eval RUN"
 expect 2 "no test samples; name a file or a folder with --test-data" "$TALLY" eval runs/p
 expect 2 "no validation samples" "$TALLY" eval runs/p --split val
 expect 2 "not both" "$TALLY" eval runs/p --checkpoint runs/p

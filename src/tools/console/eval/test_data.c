@@ -13,6 +13,7 @@
 #include "data/note.h"
 #include "plan/request/settings.h"
 #include "run/config/config.h"
+#include "run/setup/earlier_samples.h"
 #include "tools/console/words.h"
 
 #include <stdio.h>
@@ -166,6 +167,10 @@ void cli_test_data_report(const tally_run *run, tally_split split, bool is_other
     for (char text[TALLY_NOTE_WARNING_MAX]; tally_note_take_warning(&note, text);)
         cli_say(stderr, "tally: warning: ", text);
     if (*note) cli_say(stderr, prefix, note);
+    if (run_scores_training_data(run, split))
+        cli_say(
+            stderr, prefix,
+            "the model has been trained on most of these samples, or on an earlier version of them, so this is a training score");
     if (!is_other || split != TALLY_TEST || !(s->label_bytes[TALLY_TEST] > 0) ||
         get_path(run->options->data, "test", file) || *file ||
         get_path(run->options->data, "file", file) || !*file)
