@@ -25,12 +25,10 @@ typedef struct tally_split_match {
     uint64_t order; /* see tally_marked_rows */
     size_t held_out,
         fresh; /* rows of the training set that were held out, and that are new */
-    bool shares_most; /* it has most of the trained rows, and not by chance */
-    bool
-        replaces; /* trained rows are gone, and the new ones may be what has become of them */
-    size_t moved; /* rows of the other sets that are to be omitted */
-    bool is_trained
-        [3]; /* in an evaluation, most rows of this set are, and none is omitted */
+    bool shares_most;   /* it has most of the trained rows, and not by chance */
+    bool replaces;      /* trained rows are gone, and new ones may be edits of them */
+    size_t moved;       /* rows of the other sets that are to be omitted */
+    bool is_trained[3]; /* an evaluated set is mostly training data, and stays whole */
 } tally_split_match;
 
 /* It needs only the first three fields of c. */

@@ -53,12 +53,12 @@ static tally_status compare_files(const tally_run *run,
 {
     const char *stored = tally_description_option(description, "data");
     tally_status status = TALLY_OK;
-    const bool has_same_path =
-        earlier->has_same_data ||
-        stored_source_has_same_training(stored, run->options->data, &status);
+    earlier_samples *e = run_internals_of(run)->samples;
 
+    e->is_related = earlier->has_same_data || stored_source_has_same_training(
+                                                  stored, run->options->data, &status);
     TALLY_TRY(status);
-    TALLY_TRY(run_files_compare(run, description, has_same_path, relation));
+    TALLY_TRY(run_files_compare(run, description, e->is_related, relation));
     if (*relation != FILES_SAME || !earlier->has_same_data || earlier->is_unchecked ||
         json_object_get(description, "files") || !stored_source_has_files(stored))
         return TALLY_OK;
@@ -83,21 +83,21 @@ static double find_growth(const tally_run *run, const json_t *description)
 }
 
 /* Files under another name may be a changed copy.  If a record tells the unchanged rows, only edited columns
- * remain to be found.  Only rank 0 looks. */
+ * remain to be found. */
 static tally_status compare_statistics(const tally_run *run, const json_t *description,
                                        bool is_exact, files_relation *files)
 {
     const tally_source *s = &run->source;
-    bool may_have;
+    earlier_samples *e = run_internals_of(run)->samples;
 
-    if (*files != FILES_UNRELATED || run->comm->rank != 0 ||
+    if (e->is_related || *files == FILES_IDENTICAL ||
         !tally_source_has_fingerprints(s) || (is_exact && s->shape[0]) ||
         !stored_source_has_files(run->options->data) || !run_reads_any_row(run))
         return TALLY_OK;
     TALLY_TRY(tally_statistics_match(s, json_object_get(description, "schema"),
                                      is_exact ? 0 : find_growth(run, description),
-                                     &may_have));
-    if (may_have) *files = FILES_CHANGED;
+                                     &e->is_related));
+    if (e->is_related && *files == FILES_UNRELATED) *files = FILES_CHANGED;
     return TALLY_OK;
 }
 
@@ -160,7 +160,7 @@ static bool draws_test_set(const char *spec)
 
 /* Other data options may give the same files other features, so that no sample is recognized. */
 static tally_status compare_rows(const tally_run *run, const json_t *record,
-                                 files_relation files, earlier_samples *e)
+                                 earlier_samples *e)
 {
     const tally_split_match *match = &e->match;
 
@@ -170,8 +170,7 @@ static tally_status compare_rows(const tally_run *run, const json_t *record,
     const bool is_same = match->order == e->split.summary.order[TALLY_TRAIN];
     const bool has_known = match->fresh < run->source.train_count;
 
-    e->split.may_be_edited =
-        match->replaces && (files != FILES_UNRELATED || match->shares_most);
+    e->split.may_be_edited = match->replaces && (e->is_related || match->shares_most);
     e->split.omits_test = e->split.may_be_edited && !match->shares_most &&
                           run->source.test_count && draws_test_set(run->options->data);
     e->follows_record = match->moved || e->split.omits_test ||
@@ -217,7 +216,7 @@ static tally_status compare_samples(const tally_run *run, const json_t *descript
         was_continued || is_resized || would_validate_duplicates(run, &e->record);
     return files == FILES_IDENTICAL && !e->follows_record
                ? TALLY_OK
-               : compare_rows(run, record, files, e);
+               : compare_rows(run, record, e);
 }
 
 /* ---- the three uses of an earlier run ---- */
@@ -303,13 +302,15 @@ static tally_status begin(tally_run *run, const tally_saved_schema *earlier,
         &recovered));
     if (recovered) record = recovered;
     TALLY_TRY(tally_agree(
-        run->comm, has_data ? compare_statistics(run, description,
-                                                 record && has_record(run), &files)
-                            : TALLY_OK));
+        run->comm,
+        has_data && run->comm->rank == 0
+            ? compare_statistics(run, description, record && has_record(run), &files)
+            : TALLY_OK));
     uint64_t merged = files;
 
     TALLY_TRY(tally_merge_max(run->comm, &merged));
     files = (files_relation)merged;
+    e->is_related = files != FILES_UNRELATED;
     TALLY_TRY(tally_agree(run->comm,
                           has_data ? compare_samples(run, description, record, files)
                                    : TALLY_OK));

@@ -24,6 +24,7 @@ typedef struct earlier_samples {
     tally_split_record record; /* empty if the earlier run has none */
     tally_split_match match;   /* with SAMPLES_CONTINUED */
     tally_continued_split split;
+    bool is_related; /* by its path or its statistics; the same on all ranks */
     bool follows_record;
     bool has_overlap; /* a text or a graph holds out what may have been trained on */
     bool

@@ -170,8 +170,11 @@ rows 400 | table grown.csv
 reports test 220 first --test-data grown.csv
 reports validation 220 first --validation-data grown.csv
 reports train 400 first --data grown.csv --split train
+rows 200 | round "NR > 120" | table edited.csv
+reports train 200 first --test-data edited.csv
 rows 200 | round "NR > 80" | table edited.csv
 reports train 200 first --test-data edited.csv
+equal "$(ranks 2 eval first --test-data edited.csv --json 2>err | nested samples)" 200 "eval on two ranks"
 rows 200 | round 1 | table edited.csv
 reports train 200 first --test-data edited.csv
 rows 191 250 | table test.csv
