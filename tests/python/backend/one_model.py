@@ -232,16 +232,41 @@ def test_all_groups_prune_the_same_weights() -> None:
     assert is_common(model.module.a_mask)
 
 
+def prune_unlike(model: Any) -> Any:
+    kept = torch.ones(8, 4)
+    kept[0, GROUP] = kept[7, GROUP] = kept[2 + GROUP] = 0
+    model.module.a.data.add_(1).mul_(kept)
+    return model.module.a.register_hook(lambda gradient: gradient * kept)
+
+
 def test_the_mask_of_the_first_group_stays() -> None:
     for flags in STRATEGIES:
         use(flags)
-        model = train(ddp(), 3)
-        kept = torch.ones(8, 4)
-        kept[0, GROUP] = kept[7, GROUP] = 0
-        model.module.a.data.add_(1).mul_(kept)
-        model.module.a.register_hook(lambda gradient, kept=kept: gradient * kept)
+        prune_unlike(model := train(ddp(), 3))
         pruned = (weights(train(model, 70).eval())[0] == 0).nonzero().tolist()
-        assert pruned == [[0, 0], [7, 0]], (flags, pruned)
+        assert pruned == [[0, 0], [2, 0], [2, 1], [2, 2], [2, 3], [7, 0]], (flags, pruned)
+
+
+def test_a_mask_survives_a_resume_and_ends_with_the_pruning() -> None:
+    use(STRATEGIES[0])
+    hook = prune_unlike(model := train(ddp(), 3))
+    optimizer = sgd(model.parameters())
+    train(model, 14, optimizer.step)
+    saved = copy.deepcopy([model.state_dict(), optimizer.state_dict()])
+    prune_unlike(resumed := ddp())
+    resumed.load_state_dict(saved[0])
+    (other := sgd(resumed.parameters())).load_state_dict(saved[1])
+    assert torch.equal(weights(train(resumed, 12, other.step).eval()), weights(train(model, 12, optimizer.step).eval()))
+    hook.remove()
+    assert weights(train(model.train(), 12).eval())[0, :4].all()
+
+
+def test_zeros_that_only_one_group_trains_are_no_mask() -> None:
+    for reset in (lambda a: a.zero_()), (lambda a: a[1:7, 1:3].zero_()), (lambda a: a.clamp_(max=0.01)):
+        use(STRATEGIES[0])
+        model = train(ddp(), 7)
+        reset(model.module.a.data)
+        assert weights(train(model, 20).eval()).all()
 
 
 def test_a_change_after_every_step_is_part_of_it() -> None:
@@ -387,11 +412,15 @@ def test_the_first_group_alone_saves_what_both_have_learned() -> None:
     for flags, create in itertools.product(STRATEGIES, (ddp, fsdp)):
         use(flags)
         model = train(create(), 63)
+        step = sgd(model.parameters()).step
         if RANK == 0 or GROUP == 0 and create is fsdp:
             saved = [value.full_tensor() if isinstance(value, DTensor) else value for value in model.state_dict().values()]
             first, second = (half.mean() for half in sum(saved).split(4))
             assert first > 0.05 and abs(first / second - 1) < 0.05, (flags, first, second)
-        assert torch.equal(weights(train(model, 4)), weights(train(create(), 67)))
+        if GROUP == 0 and create is fsdp:
+            with torch.no_grad():
+                model(X)
+        assert torch.equal(weights(train(model, 4, step)), weights(train(create(), 67)))
 
 
 def test_rank_0_alone_evaluates_other_weights_and_restores_its_backup() -> None:
@@ -542,13 +571,23 @@ def test_a_scheduler_shows_the_length() -> None:
         expect_merged(model.eval())
 
 
+def test_a_scheduler_that_follows_a_warm_up_counts_steps() -> None:
+    use("--strategy diloco")
+    model, schedules = ddp(), torch.optim.lr_scheduler
+    optimizer = sgd(model.parameters())
+    phases = [schedules.LinearLR(optimizer), schedules.CosineAnnealingLR(optimizer, 200)]
+    schedule = schedules.SequentialLR(optimizer, phases, [10])
+    train(model, 2, lambda: (optimizer.step(), schedule.step()))
+    assert _replicas.find(model.parameters())[0].rounds.assumed == 200
+
+
 def test_a_sampler_shows_the_length() -> None:
     use("--strategy diloco")
-    for samples, epochs, assumed in (400, 0, 540), (400, 10, 2000), (6000, 0, 3000):
+    for samples, epochs, assumed in (400, 0, 540), (400, 10, 2000), (6000, 0, 3000), (10 ** 10, 0, 540):
         model = ddp()
         optimizer = sgd(model.parameters())
         schedule = epochs and torch.optim.lr_scheduler.CosineAnnealingLR(optimizer, epochs)
-        batches = iter(DataLoader(range(400), sampler=RandomSampler(range(400), num_samples=samples)))
+        batches = iter(DataLoader(range(400), sampler=RandomSampler(range(400), True, samples)))
         with mock.patch.object(_length, "FIRST_ASSUMPTION", 5), mock.patch.object(_length, "_GROWTH", 108):
             for _ in range(6):
                 next(batches), next(batches)

@@ -20,6 +20,7 @@ from tally.torch._torch_internals import local_tensor, private
 _SAMPLED_VALUES = 64  # of each tensor
 _DECAY = 0.8  # in a step; with it, a change that follows every third step is still part of the step
 _MAX_GROWTH = 8  # of such a change, over the recent ones and the step
+_FIRST_STEPS = 2  # after which a change that follows every step still counts as an edit
 _SUSPICIONS = 3  # rounds in a row that the next step takes back
 
 
@@ -70,6 +71,10 @@ class _Probe:
     def zeros(self) -> Tensor:
         return torch.zeros(len(self._weights), dtype=torch.float32, device=self.device)
 
+    def spread(self, flags: Tensor) -> Tensor:
+        """Returns for each value of a sample the flag of its tensor."""
+        return flags[self._tensor_of]
+
     def sizes(self, difference: Tensor) -> Tensor:
         """Returns the L1 norm of each tensor's part of a sample."""
         return self.zeros().index_add(0, self._tensor_of, difference.abs())
@@ -88,7 +93,8 @@ class Changes:
         self._trained = self._before_step = self._latest.sample  # after the last step or round, and before that step
         self._update = torch.zeros_like(self._trained)
         self._round: Tensor | None = None  # what a round has changed since the last step
-        self._undone = 0
+        self._undone = self._steps = 0
+        self._last_edits = torch.zeros_like(self._trained, dtype=torch.bool).expand(2, -1)
         self._frequency = self._usual = self._probe.zeros()  # of recent changes
         self._edited = self._changed = self._probe.zeros().bool()  # since the groups were equal, and since the last step
 
@@ -99,6 +105,13 @@ class Changes:
         expected = _MAX_GROWTH * self._usual + 2 * self._probe.sizes(self._latest.sample - self._before_step)
         return size, changed, changed & ((self._frequency <= 1) | (size > expected))
 
+    def _after_edits(self, now: _Look, edited: Tensor) -> Tensor:
+        """Returns :meth:`last_edits` with these ones."""
+        if self._steps <= _FIRST_STEPS:
+            return self._last_edits
+        outcome = torch.stack([(now.sample == 0) & (self._latest.sample != 0), now.sample != 0])
+        return outcome.where(self._probe.spread(edited), self._last_edits)
+
     def observe(self) -> None:
         """Records what the program has changed since the last step, round or call."""
         now = self._probe.look()
@@ -106,10 +119,12 @@ class Changes:
             return
         size, changed, edited = self._judge(now)
         self._edited, self._changed = self._edited | edited, self._changed | changed
+        self._last_edits = self._after_edits(now, edited)
         self._latest, self._frequency, self._usual = now, self._frequency + changed, self._usual.maximum(size)
 
     def after_step(self) -> None:
         """Follows an optimizer's step."""
+        self._steps += 1
         self._before_step, self._latest = self._latest.sample, self._probe.look()
         self._frequency, self._usual = _DECAY * self._frequency, _DECAY * self._usual
         self._changed = torch.zeros_like(self._changed)
@@ -153,6 +168,14 @@ class Changes:
         """Returns those, and the tensors with any observed change since the last step."""
         return [edited or changed for edited, changed in zip(self.edited(), self._read(self._changed))]
 
+    def last_edits(self) -> Tensor:
+        """Returns two rows: the values of the sample that each tensor's last edit has set to zero, and has left nonzero."""
+        return self._last_edits.cpu()
+
+    def count(self, row: Tensor) -> list[float]:
+        """Returns each tensor's number of flags in such a row."""
+        return self._probe.sizes(row.to(self._probe.device, torch.float32)).tolist()
+
     def has_new_edit(self) -> bool:
         """Returns whether :meth:`observe` would find an edit.  The program may still take it back."""
         return any(self._read(self._judge(self._probe.look())[2]))
@@ -160,14 +183,20 @@ class Changes:
     def forget_edits(self) -> None:
         """The groups have the same weights again."""
         self._edited = self._changed = torch.zeros_like(self._edited)
+        self._last_edits = torch.zeros_like(self._last_edits)
 
     def state_dict(self) -> dict[str, Any]:
         """Returns what decides about the rounds to come."""
-        size, changed, edited = self._judge(self._probe.look())
+        now = self._probe.look()
+        size, changed, edited = self._judge(now)
         parts = {"edited": self._edited | edited, "frequency": self._frequency + changed, "usual": self._usual.maximum(size)}
-        return {name: part.cpu().tolist() for name, part in parts.items()}
+        parts["last_edits"] = self._after_edits(now, edited)
+        return {"steps": self._steps, **{name: part.cpu().tolist() for name, part in parts.items()}}
 
     def load_state_dict(self, state: Mapping[str, Any]) -> None:
         """Loads a result of :meth:`state_dict`."""
         self._edited, self._frequency, self._usual = (torch.tensor(state[name], device="cpu").to(self._probe.device)
                                                       for name in ("edited", "frequency", "usual"))
+        if "last_edits" in state:
+            self._steps = state["steps"]
+            self._last_edits = torch.tensor(state["last_edits"], dtype=torch.bool, device="cpu").to(self._probe.device)

@@ -7,7 +7,7 @@ import gc
 import sys
 import traceback
 from collections.abc import Iterable, Iterator, Mapping
-from typing import Any
+from typing import Any, NamedTuple
 
 from torch.optim import Optimizer
 
@@ -16,6 +16,8 @@ from tally.torch._torch_internals import attribute, private
 FIRST_ASSUMPTION = 135  # steps: whole rounds, and so few that SparseLoCo's ranks keep all that they have not sent
 _GROWTH = 4
 _MIN_SCHEDULED = 50  # a shorter schedule probably counts epochs
+_MAX_EPOCHS = 400  # a longer one counts steps, even if it waits for a warm-up
+_MAX_SAMPLED = 10 ** 6  # steps; a longer sampler stands for an endless one
 
 
 def framework_progress() -> tuple[int, int]:
@@ -46,33 +48,40 @@ def _calls_of(scheduler: Mapping[str, Any]) -> float:
     return max((length for length in lengths if isinstance(length, (int, float))), default=0)
 
 
-def _first_epoch(taken: int) -> tuple[int, bool]:
-    """Returns the steps of the epoch that has had all steps so far, or 0, and whether its sampler repeats the data."""
-    kinds = private("loader_iterator"), private("loader_iterator_with_workers")
-    for iterator in gc.get_referrers(*kinds) if taken else ():
-        if type(iterator) not in kinds or (batches := attribute(iterator, "_num_yielded")) < taken:
-            continue
-        sampler, dataset = attribute(iterator, "_index_sampler"), attribute(iterator, "_dataset")
-        with contextlib.suppress(TypeError):  # a stream has no length
-            return len(sampler) * taken // batches, len(getattr(sampler, "sampler", sampler)) > len(dataset)
-    return 0, False
+class FirstEpoch(NamedTuple):
+    """What a data loader shows."""
+
+    steps: int = 0
+    is_whole_run: bool = False  # its sampler draws more samples than the data has
 
 
-def shown_steps(optimizers: Iterable[Optimizer], taken: int, ranks: int) -> int:
+def first_epoch() -> FirstEpoch:
+    """Looks in a run's first step.  Of several loaders in use the shortest counts, since short rounds do less harm."""
+    kinds, found = (private("loader_iterator"), private("loader_iterator_with_workers")), []
+    for iterator in gc.get_referrers(*kinds):
+        if type(iterator) in kinds and (batches := attribute(iterator, "_num_yielded")):
+            sampler, dataset = attribute(iterator, "_index_sampler"), attribute(iterator, "_dataset")
+            with contextlib.suppress(Exception):  # a stream has no length, and says so in its own way
+                repeats = len(getattr(sampler, "sampler", sampler)) > len(dataset)
+                found.append(FirstEpoch(len(sampler) // batches, repeats))
+    return min((epoch for epoch in found if epoch.steps <= _MAX_SAMPLED), default=FirstEpoch())
+
+
+def _scheduled_steps(scheduler: Mapping[str, Any], epoch: FirstEpoch, taken: int, ranks: int) -> float:
+    """Only its pace shows that it counts epochs.  Within a SequentialLR, it has -1 calls until its turn."""
+    calls, total = scheduler["last_epoch"], _calls_of(scheduler)
+    if not (0 <= 2 * calls < taken and total <= _MAX_EPOCHS):
+        return total // (ranks if "accelerate" in sys.modules else 1)  # which may advance it once for each rank
+    return total * (taken // (calls + 1) if calls else epoch.steps)
+
+
+def shown_steps(optimizers: Iterable[Optimizer], epoch: FirstEpoch, taken: int, ranks: int) -> int:
     """Returns the length that the program's schedulers or its sampler show after so many steps, or 0.
 
-    Only its pace shows that a scheduler counts epochs.  One epoch is no length, since a run may end long before it does.
+    An ordinary epoch is no length, since a run may end long before it does.
     """
-    epoch, is_whole_run = _first_epoch(taken)
-    calls_per_step = ranks if "accelerate" in sys.modules else 1  # it may advance a scheduler once for each rank
-    lengths: list[float] = [epoch if is_whole_run else 0]
-    for scheduler in _schedulers(optimizers):
-        calls, total = scheduler["last_epoch"], _calls_of(scheduler)
-        if 2 * calls < taken:
-            lengths.append(total * (taken // (calls + 1) if calls or not epoch else epoch))
-        else:
-            lengths.append(total // calls_per_step)
-    return int(max(lengths))
+    scheduled = [_scheduled_steps(scheduler, epoch, taken, ranks) for scheduler in _schedulers(optimizers)]
+    return int(max(scheduled, default=0) or epoch.steps * epoch.is_whole_run)
 
 
 def assume_length(taken: int, scheduled: int) -> int:

@@ -2,55 +2,44 @@
 
 A program that prunes by magnitude within a round reads its group's weights, so the masks differ in a few values, which
 the other groups would train again.  Under DDP all ranks have the mask of rank 0, and that is the one which it saves.
+No mask is stored: it is whatever the first group's own steps leave at zero in such a tensor.
 """
 
 from __future__ import annotations
+
+from collections.abc import Sequence
 
 import numpy as np
 import torch
 from torch import Tensor
 
 from tally._comm import Comm
-from tally.torch._rounds._weights import Weight
+from tally.torch._rounds._changes import Changes
+
+_MIN_ZEROED = 2  # of a tensor's sample; fewer may be the work of a bound
 
 
-def _scattered_zeros(values: Tensor) -> Tensor:
-    """Whole rows and columns of zeros are left out: they may be those that this group's data has not reached yet."""
-    zeros = (values == 0).flatten(1)
-    return (zeros & ~zeros.all(0, keepdim=True) & ~zeros.all(1, keepdim=True)).view(values.shape)
-
-
-def first_zeros(weights: list[Weight], comm: Comm) -> dict[Weight, Tensor]:
-    """Returns for each matrix the values that the first group has pruned, if there are any.  Collective."""
-    masks = {weight: _scattered_zeros(weight.values) for weight in weights if weight.values.dim() > 1}
-    has_zeros = comm.broadcast(np.array([bool(mask.any()) for mask in masks.values()])) if masks else []
-    found = {}
-    for (weight, own), is_pruned in zip(masks.items(), has_zeros):
-        if is_pruned:
-            bits = comm.broadcast(np.packbits(own.cpu().numpy()))
-            found[weight] = torch.from_numpy(np.unpackbits(bits, count=own.numel())).view(own.shape).to(own.device, torch.bool)
+def find_unlike_masks(changes: Changes, comm: Comm, earlier: Sequence[bool]) -> list[bool]:
+    """Returns for each tensor whether the groups have pruned it differently, after their latest edits.  Collective."""
+    edits = changes.last_edits()
+    all_have_zeroed = comm.all_reduce(np.array(changes.count(edits[0])), "min") > 0
+    zeroed, nonzero = torch.from_numpy(comm.all_reduce(edits.int().numpy(), "max")).bool()
+    are_unlike = bool((zeroed & nonzero).any())  # one tensor's sample may miss the few values that differ
+    found = []
+    for was_unlike, by_all, zeros, others in zip(earlier, all_have_zeroed.tolist(), changes.count(zeroed), changes.count(nonzero)):
+        is_cleared, is_pruned = zeros > 0 and others == 0, by_all and zeros >= _MIN_ZEROED
+        found.append(not is_cleared and (was_unlike or are_unlike and is_pruned))
     return found
 
 
-class DisputedZeros:
-    """The values that the first group has pruned, and another has not."""
+def pruning_masks(model: torch.nn.Module) -> list[Tensor]:
+    """Returns the buffers in which ``torch.nn.utils.prune`` keeps its masks."""
+    masked = {name.removesuffix("_orig") + "_mask" for name, _ in model.named_parameters() if name.endswith("_orig")}
+    return [buffer for name, buffer in model.named_buffers() if name in masked]
 
-    def __init__(self) -> None:
-        self._positions: dict[Weight, tuple[Tensor, ...]] = {}
 
-    def renew(self, averaged: list[Weight], pruned: dict[Weight, Tensor]) -> None:
-        """Follows the plain mean of these weights.  ``pruned``: the result of :func:`first_zeros` before it."""
-        for weight in averaged:
-            earlier = self._positions.pop(weight, None)
-            if weight not in pruned:
-                continue
-            is_disputed = weight.values != 0
-            if earlier:
-                is_disputed[earlier] = True
-            if len((positions := (is_disputed & pruned[weight]).nonzero(as_tuple=True))[0]):
-                self._positions[weight] = positions
-
-    def apply(self, weight: Weight, values: Tensor) -> None:
-        """Sets them to zero in ``values``, which have the shape of that weight's."""
-        if positions := self._positions.get(weight):
-            values[tuple(index.to(values.device) for index in positions)] = 0
+def copy_first_zeros(values: Tensor, comm: Comm) -> None:
+    """Sets to zero what is zero in the first group.  Collective."""
+    bits = comm.broadcast(np.packbits((values == 0).cpu().numpy()))
+    zeros = torch.from_numpy(np.unpackbits(bits, count=values.numel())).view(values.shape)
+    values.masked_fill_(zeros.to(values.device, torch.bool), 0)

@@ -21,8 +21,8 @@ from torch.optim import Optimizer
 from tally.torch._flat import FlatWeights, check_precision
 from tally.torch._method import Method, numbered
 from tally.torch._rounds._changes import Changes
-from tally.torch._rounds._length import assume_length, shown_steps
-from tally.torch._rounds._masks import DisputedZeros, first_zeros
+from tally.torch._rounds._length import FirstEpoch, assume_length, first_epoch, shown_steps
+from tally.torch._rounds._masks import copy_first_zeros, find_unlike_masks
 from tally.torch._rounds._weights import Peers, Weight, moving_copies
 
 _AGREEMENT_STEPS = 30  # at least, between two agreements on edits if rounds do not wait for all ranks
@@ -53,7 +53,8 @@ class Rounds(abc.ABC, Generic[W, M]):
         self._mine = [weight for weight in weights if peers.exchanges(weight)]
         self.optimizers: weakref.WeakSet[Optimizer] = weakref.WeakSet()
         self.steps = self.taken = self.assumed = self._restarts = 0
-        self._zeros = DisputedZeros()
+        self._has_unlike_masks = [False] * len(weights)
+        self._epoch = FirstEpoch()
         self.flat = self._new_flat()
 
     @abc.abstractmethod
@@ -87,31 +88,32 @@ class Rounds(abc.ABC, Generic[W, M]):
         self._read()
         return action() if self._mine else None
 
-    def _average(self, weights: Sequence[W]) -> None:
-        mine: list[Weight] = [weight for weight in weights if self._peers.exchanges(weight)]
-        pruned = first_zeros(mine, self._peers.comm)
-        self._peers.average(weights)
-        self._zeros.renew(mine, pruned)
+    def _unlike_masks(self) -> list[W]:
+        """Returns the weights of this rank that the groups have pruned differently."""
+        return [w for w in itertools.compress(self.weights, self._has_unlike_masks) if self._peers.exchanges(w)]
+
+    def _with_first_mask(self, parts: Sequence[Tensor]) -> dict[W, Tensor]:
+        """Returns the trainer's values for each weight that this rank exchanges.  The first group keeps its pruned ones."""
+        values = {weight: part.view(weight.values.shape) for weight, part in zip(self._mine, parts)}
+        for weight in self._unlike_masks() if self._peers.comm.rank == 0 else ():
+            values[weight] = values[weight].masked_fill((weight.values == 0).cpu(), 0)
+        return values
 
     def _common_values(self) -> dict[W, Tensor]:
         """Returns those that this rank exchanges, as all groups have them since the last round."""
-        parts = self.flat.common() if self._mine else ()
-        common = {weight: part.view(weight.values.shape) for weight, part in zip(self._mine, parts)}
-        for weight, values in common.items():
-            self._zeros.apply(weight, values)
-        return common
+        return self._with_first_mask(self.flat.common() if self._mine else ())
 
-    def _write(self, skipped: Sequence[bool] = (), averaged: Sequence[bool] = ()) -> None:
+    def _write(self, skipped: Sequence[bool] = (), averaged: Sequence[bool] | None = None) -> None:
+        """Gives the weights the trainer's values.  A merge also passes the weights that get the groups' plain mean."""
         unwritten = set(itertools.compress(self.weights, skipped))
         with moving_copies(self.optimizers, [weight.updated for weight in self.weights]):
-            for weight, part in zip(self._mine, self.flat.parts):
+            for weight, values in self._with_first_mask(self.flat.parts).items():
                 if weight not in unwritten:
-                    values = weight.values
-                    values.copy_(part.view(values.shape))
-            self._average(list(itertools.compress(self.weights, averaged)))
-            for weight in self._mine:
-                if weight not in unwritten or averaged:
-                    self._zeros.apply(weight, weight.values)
+                    weight.values.copy_(values)
+            if averaged is not None:
+                for weight in self._unlike_masks():
+                    copy_first_zeros(weight.values, self._peers.comm)
+                self._peers.average(list(itertools.compress(self.weights, averaged)))
             self._peers.distribute(self.weights)
         self.changes.after_round()
 
@@ -127,8 +129,9 @@ class Rounds(abc.ABC, Generic[W, M]):
         options, assumed = self.strategy.options, 0
         names_rounds = any(name.replace("__", ".") in ("mix", "mix.every") for name in options)
         if not length and "strategy" in options and not names_rounds:
-            scheduled = np.array([shown_steps(self.optimizers, self.taken, self._peers.everyone.size)], np.int64)
-            assumed = assume_length(self.taken, int(self._peers.everyone.all_reduce(scheduled, "min")[0]))
+            self._epoch = self._epoch if self.taken else first_epoch()
+            shown = shown_steps(self.optimizers, self._epoch, self.taken, self._peers.everyone.size)
+            assumed = assume_length(self.taken, int(self._peers.everyone.all_reduce(np.array([shown], np.int64), "min")[0]))
         derived = self.strategy.derive(length or assumed)
         return type(self.strategy)(options, derived), assumed if derived else 0
 
@@ -183,7 +186,10 @@ class Rounds(abc.ABC, Generic[W, M]):
         self.changes.observe()
         has_result = self._end_round()
         changed = self._peers.on_any_rank(self.changes.changed() if has_result else self.changes.edited())
-        if has_result or any(changed):
+        if any(changed):
+            unlike = find_unlike_masks(self.changes, self._peers.comm, self._has_unlike_masks)
+            self._has_unlike_masks = self._peers.on_any_rank(unlike)
+        if has_result or any(changed) or any(self._has_unlike_masks):
             self._write(changed if has_result else [True] * len(changed), averaged=changed)
         self.changes.forget_edits()
         return any(changed)
@@ -193,10 +199,11 @@ class Rounds(abc.ABC, Generic[W, M]):
     def progress(self) -> dict[str, Any]:
         """Returns the state beside that of the trainer."""
         return {"steps": self.steps, "taken": self.taken, "derived": self.strategy.derived, "assumed": self.assumed,
-                "changes": self.changes.state_dict()}
+                "changes": self.changes.state_dict(), "unlike_masks": self._has_unlike_masks, "epoch": list(self._epoch)}
 
     def _resume(self, saved: Mapping[str, Any]) -> None:
         """Follows :meth:`_open` with the trainer's state."""
-        self.steps = saved.get("steps", 0)
+        self.steps, self._epoch = saved.get("steps", 0), FirstEpoch(*saved.get("epoch", ()))
+        self._has_unlike_masks = saved.get("unlike_masks", self._has_unlike_masks)
         if "changes" in saved:
             self.changes.load_state_dict(saved["changes"])

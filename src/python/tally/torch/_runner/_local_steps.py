@@ -90,7 +90,8 @@ class LocalSteps:
 
     def before_training(self) -> None:
         """Precedes a forward pass that records gradients."""
-        self._take_back(is_final=True)
+        for rounds in self._all:
+            rounds.before_training()
         self.pauses.before_training()
 
     def after_step(self, replicas: list[Replica], began: int) -> None:
@@ -169,7 +170,8 @@ class LocalSteps:
                                     "divided by the number of groups, and compression delays it; --strategy allreduce sends "
                                     "only the rows in use")
         options = {**self._options, "timeout": self._groups.timeout}  # another group may validate for so long
-        self._all.append(GroupRounds(replicas, self._groups, strategy, numbered(options, self._opened), self._checks.refuse))
+        self._all.append(GroupRounds(replicas, self._groups, strategy, numbered(options, self._opened), self._checks.refuse,
+                                     lends=self.merges_on_use))
         return self._all[-1]
 
     def _restore(self, replicas: list[Replica], strategy: Strategy, state: Mapping[str, Any]) -> GroupRounds | None:

@@ -12,13 +12,13 @@ from typing import Any
 
 from tally._comm import default
 from tally.torch._consensus import compare
-from tally.torch._rounds._masks import DisputedZeros
 from tally.torch._rounds._rounds import Rounds
 from tally.torch._rounds._weights import Peers
 from tally.torch._runner._groups import Groups
 from tally.torch._runner._last_common import LastCommon
 from tally.torch._runner._replicas import Replica
 from tally.torch._runner._strategy import Strategy
+from tally.torch._torch_internals import attribute
 
 
 def peers_of(groups: Groups) -> Peers:
@@ -37,10 +37,11 @@ class GroupRounds(Rounds[Replica, Strategy]):
     """
 
     def __init__(self, replicas: Sequence[Replica], groups: Groups, strategy: Strategy, options: Mapping[str, Any],
-                 refuse: Callable[[str], None]) -> None:
+                 refuse: Callable[[str], None], lends: bool) -> None:
         super().__init__(replicas, peers_of(groups), strategy, options, refuse)
         self._groups, self._common = groups, LastCommon()
-        self._has_common = False  # a round has ended
+        self._lends, self._has_common = lends, False  # the last round's weights, to a rank that saves alone
+        self._has_new_shards = False  # since the last training pass, other than by a step
         self._sizes = [replica.parameter.shape for replica in replicas]
         self.unmerged = self.last_clock = self.length = 0
         self.frozen = {r.key for r in replicas if not r.parameter.requires_grad}
@@ -51,7 +52,6 @@ class GroupRounds(Rounds[Replica, Strategy]):
     def _release(self, _: object) -> None:
         if all(holder() is None for holder in self._holders):
             self.weights, self._mine, self._common = [], [], LastCommon()
-            self._zeros = DisputedZeros()
             vars(self).pop("changes", None)
 
     def _shapes(self) -> Mapping[str, Sequence[int]]:
@@ -119,8 +119,15 @@ class GroupRounds(Rounds[Replica, Strategy]):
         if self._merge():
             self._restart()
         self._keep_common()
+        self._has_new_shards = True
+
+    def _restart(self) -> None:
+        super()._restart()
+        self._has_common = False
 
     def _keep_common(self) -> None:
+        if not self._lends:
+            return
         self._common.collect(self.weights, self._common_values() if self._groups.position else {}, self._groups)
         self._has_common = True
 
@@ -128,11 +135,19 @@ class GroupRounds(Rounds[Replica, Strategy]):
         """Gives the model the weights of the last round until :meth:`take_back`, and returns whether it could."""
         if not (self._has_common and self.unmerged and self.is_intact()) or any(self.changes.edited()) or self.has_new_edit():
             return False
+        self._has_new_shards = True
         return self._common.lend(self.weights, self._common_values())
 
     def take_back(self, is_final: bool) -> None:
         """Gives the model this group's weights again."""
         self._common.take_back(is_final)
+
+    def before_training(self) -> None:
+        """Precedes a forward pass with gradients.  FSDP2 would use what it has gathered for a pass without them."""
+        self.take_back(is_final=True)
+        for unit in {r.holder() for r in self.weights if r.is_sharded} - {None} if self._has_new_shards else ():
+            attribute(unit, "_to_sharded")()
+        self._has_new_shards = False
 
     # ---- the end ----
 
