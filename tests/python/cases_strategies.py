@@ -5,6 +5,7 @@ import warnings
 
 import torch
 from torch import nn
+from torch.nn.utils import prune
 
 import tally.torch as tally
 from cases import ALL, MINE, RANK, SIZE, expect_close, expect_replicas, loss_of, net, raises, sgd, weights
@@ -312,13 +313,24 @@ def test_a_strategy_is_the_wrapper_of_its_name():
 
 
 def test_diloco_without_arguments_is_the_strategy():
-    results = []
-    for wrap in tally.DiLoCo, lambda *pair: tally.DistributedOptimizer(*pair, strategy="diloco"):
-        optimizer = wrap(sgd(model := net()), model)
-        train(model, optimizer, [step % 7 for step in range(20)])
-        optimizer.close()
-        results.append(weights(model))
-    assert torch.equal(*results)
+    for length in {}, {"steps": 20}:
+        results = []
+        for wrap, options in (tally.DiLoCo, {"delay": 0}), (tally.DistributedOptimizer, {"strategy": "diloco"}):
+            optimizer = wrap(sgd(model := net()), model, **options, **length)
+            train(model, optimizer, [step % 7 for step in range(20)])
+            optimizer.close()
+            results.append(weights(model))
+        assert torch.equal(*results), length
+
+
+def test_all_ranks_end_with_the_pruning_mask_of_rank_0():
+    optimizer = tally.LocalSGD(sgd(model := net()), model, local_steps=5)
+    train(model, optimizer, [0, 1])
+    layer = next(module for module in model.modules() if isinstance(module, torch.nn.Linear))
+    prune.custom_from_mask(layer, "weight", torch.arange(layer.weight.numel()).view_as(layer.weight) != RANK)
+    train(model, optimizer, [2, 3])
+    optimizer.close()
+    assert layer.weight_mask.flatten().tolist() == [0] + [1] * (layer.weight.numel() - 1)
 
 
 def test_a_strategy_is_refused_where_it_cannot_run():
