@@ -54,25 +54,24 @@ static void mark_moved(bool *is_omitted, const tally_marked_rows *m,
 }
 
 /* An evaluation scores the run's own set as the run did.  Data with few distinct samples has duplicates in any
- * set, and omitting them would bias the score.  Returns whether it is mostly training data, which the user
- * then means to score. */
-static bool mark_evaluated(bool *is_omitted, const tally_marked_rows *m,
-                           const tally_continued_split *c, tally_split split)
+ * set, and omitting them would bias the score.  If a set is mostly training data, the user means to score that. */
+static void mark_evaluated(bool *is_omitted, const tally_marked_rows *m,
+                           const tally_continued_split *c, tally_split split,
+                           tally_split_match *match)
 {
     size_t trained = 0;
 
     for (size_t i = 0; i < m->count; i++)
         trained +=
             tally_fingerprints_has(&c->earlier->of[TALLY_TRAIN], m->at[i].fingerprint);
-    const bool is_own = m->order == c->summary.order[split];
+    const bool is_own = match->is_own[split] = m->order == c->summary.order[split];
 
-    if (!is_own && tally_duplicates_are_chance(&c->summary, trained, m->count))
-        return false;
-    if (!is_own && 2 * trained > m->count) return true;
+    if (!is_own && tally_duplicates_are_chance(&c->summary, trained, m->count)) return;
+    match->is_trained[split] = !is_own && 2 * trained > m->count;
+    if (match->is_trained[split]) return;
     for (size_t i = 0; i < m->count; i++)
         is_omitted[i] = tally_fingerprints_has(
             &c->earlier->of[is_own ? TALLY_TEST : TALLY_TRAIN], m->at[i].fingerprint);
-    return false;
 }
 
 /* Returns their number. */
@@ -95,7 +94,7 @@ static size_t move_to_end(const bool *is_omitted, size_t rows, tally_split split
 static tally_status omit_trained_rows(const tally_source *s,
                                       const tally_continued_split *c,
                                       const tally_marked_rows *training,
-                                      uint64_t omitted[3], bool is_trained[3],
+                                      uint64_t omitted[3], tally_split_match *match,
                                       tally_strbuf *swaps)
 {
     TALLY_SCOPED_FINGERPRINTS present = {0};
@@ -111,7 +110,7 @@ static tally_status omit_trained_rows(const tally_source *s,
 
         if (!is_omitted) return refuse_memory(s);
         if (c->is_evaluation)
-            is_trained[split] = mark_evaluated(is_omitted, &m, c, split);
+            mark_evaluated(is_omitted, &m, c, split, match);
         else
             mark_moved(is_omitted, &m, c->earlier, &present);
         if (split == TALLY_TEST && c->omits_test) memset(is_omitted, true, m.count);
@@ -149,7 +148,7 @@ tally_status tally_split_match_find(tally_split_match *m, const tally_source *s,
 
     TALLY_TRY(tally_marked_rows_read(&rows, s, TALLY_TRAIN));
     *m = (tally_split_match){.order = rows.order};
-    TALLY_TRY(omit_trained_rows(s, c, &rows, omitted, m->is_trained, &swaps));
+    TALLY_TRY(omit_trained_rows(s, c, &rows, omitted, m, &swaps));
     m->moved = omitted[TALLY_VALIDATE] + omitted[TALLY_TEST];
     for (size_t i = 0; i < rows.count; i++) {
         const int split = tally_split_record_find(c->earlier, rows.at[i].fingerprint);
@@ -312,7 +311,8 @@ tally_status tally_source_continue_split(tally_source *s, tally_continued_split 
     TALLY_SCOPED_STRBUF swaps = {0};
 
     TALLY_TRY(tally_marked_rows_read(&rows, s, TALLY_TRAIN));
-    TALLY_TRY(omit_trained_rows(s, c, &rows, c->omitted, (bool[3]){0}, &swaps));
+    TALLY_TRY(
+        omit_trained_rows(s, c, &rows, c->omitted, &(tally_split_match){0}, &swaps));
     if (c->size > 0) TALLY_TRY(choose_held_out(s, &rows, c, &swaps));
     TALLY_TRY(tally_strbuf_status(&swaps));
     return swaps.n

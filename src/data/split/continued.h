@@ -29,6 +29,7 @@ typedef struct tally_split_match {
     bool replaces;      /* trained rows are gone, and new ones may be edits of them */
     size_t moved;       /* rows of the other sets that are to be omitted */
     bool is_trained[3]; /* an evaluated set is mostly training data, and stays whole */
+    bool is_own[3];     /* it is the one that the run has scored */
 } tally_split_match;
 
 /* It needs only the first three fields of c. */

@@ -276,7 +276,8 @@ static tally_status evaluate(const tally_run *run, const tally_saved_schema *ear
         json_object_get(description, "files"))
         e->relation = SAMPLES_UNKNOWN;
     memcpy(e->is_trained, e->match.is_trained, sizeof e->is_trained);
-    if (is_whole && (record ? e->split.may_be_edited : files != FILES_UNRELATED)) {
+    if (is_whole && !e->match.is_own[TALLY_TEST] &&
+        (record ? e->split.may_be_edited : files != FILES_UNRELATED)) {
         e->is_trained[TALLY_TEST] = true;
         e->follows_record = false;
     }

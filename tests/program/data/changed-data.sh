@@ -186,6 +186,9 @@ reports test 50 first --test-data test.csv
 first "${data[@]}" --test-data test.csv
 reports test 60 first
 reports test 60 first --test-data test.csv
+rows 401 700 | table other.csv
+second --data other.csv --label kind --test-data grown.csv
+reports test 200 second
 coarse() { rows "$@" | awk -F, '{ printf "%.1f,%.0f,%s\n", $1, $2, $3 }'; }
 coarse 200 | table
 coarse 201 300 | table test.csv
