@@ -66,7 +66,9 @@ static void mark_evaluated(bool *is_omitted, const tally_marked_rows *m,
             tally_fingerprints_has(&c->earlier->of[TALLY_TRAIN], m->at[i].fingerprint);
     const bool is_own = match->is_own[split] = m->order == c->summary.order[split];
 
-    if (!is_own && tally_duplicates_are_chance(&c->summary, trained, m->count)) return;
+    if (!is_own && m->order != c->summary.order[TALLY_TRAIN] &&
+        tally_duplicates_are_chance(&c->summary, trained, m->count))
+        return;
     match->is_trained[split] = !is_own && 2 * trained > m->count;
     if (match->is_trained[split]) return;
     for (size_t i = 0; i < m->count; i++)

@@ -194,6 +194,7 @@ coarse 200 | table
 coarse 201 300 | table test.csv
 first "${data[@]}"
 reports test 100 first --test-data test.csv
+reports train 200 first --test-data table.csv
 
 # A task with targets of its own records the rows too, and one with episodes holds out no rows.
 rows 200 | sed '0~3s/c.$/c2/' | table
