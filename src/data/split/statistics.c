@@ -7,7 +7,9 @@
  *                      1/n + 1/N of an independent sample
  *
  * The two variances approach each other as the sizes diverge.  Much larger data from the same distribution then
- * counts as grown, and much smaller data as independent.  All pixels of an image count as one column. */
+ * counts as grown, and much smaller data as independent.  All pixels of an image count as one column.
+ *
+ * The sums of a periodic column, such as the hour, vanish repeatedly in any data, so the exact test ignores it. */
 
 #include "data/split/statistics.h"
 
@@ -30,6 +32,9 @@ typedef struct column {
     bool has_missing;  /* whose z is 0 */
     double z, squares; /* summed over the features of one row */
     double sum[MOMENTS], sum_of_squares[MOMENTS]; /* of the terms of the rows so far */
+    bool vanishes;
+    size_t zeros; /* how often the sums have begun to vanish */
+    bool is_periodic;
 } column;
 
 typedef struct scan {
@@ -106,6 +111,17 @@ static void find_columns(scan *c, const json_t *schema)
 
 /* ---- the sums ---- */
 
+/* A column whose values have all been missing shows nothing. */
+static void note_zero(column *x, uint64_t rows)
+{
+    const double bound = rounding * (double)rows;
+    const bool vanishes =
+        fabs(x->sum[0]) < bound && fabs(x->sum[1]) < bound && x->sum_of_squares[0] > 0;
+
+    x->zeros += vanishes && !x->vanishes;
+    x->vanishes = vanishes;
+}
+
 static void end_row(column *x)
 {
     const double width = (double)x->width;
@@ -138,30 +154,44 @@ static tally_status add_row(scan *c, uint64_t row)
     return TALLY_OK;
 }
 
-/* A column whose values have all been missing shows nothing. */
-static bool sums_vanish(const scan *c, size_t rows)
+static bool sums_vanish(scan *c, size_t rows)
 {
-    const double bound = rounding * (double)rows;
-    size_t count = 0;
+    size_t count = 0, columns = 0;
 
-    for (const column *x = c->columns; x < c->columns + c->count; x++)
-        count += fabs(x->sum[0]) < bound && fabs(x->sum[1]) < bound &&
-                 x->sum_of_squares[0] > 0;
-    return rows >= EXACT_ROWS_MIN && 2 * count >= c->count;
+    for (column *x = c->columns; x < c->columns + c->count; x++) {
+        if (x->is_periodic) continue;
+        note_zero(x, rows);
+        count += x->vanishes;
+        columns++;
+    }
+    return rows >= EXACT_ROWS_MIN && count && 2 * count >= columns;
 }
 
-/* Unless it finds a match, it leaves the sums of all rows. */
-static tally_status match_exactly(scan *c, bool from_end, bool *matches)
+static tally_status add_all_rows(scan *c, bool from_end, bool *matches)
 {
     const size_t rows = c->source->train_count;
 
+    *matches = false;
     for (column *x = c->columns; x < c->columns + c->count; x++)
-        *x = (column){.width = x->width, .has_missing = x->has_missing};
-    for (size_t i = 0; i < rows && !*matches; i++) {
+        *x = (column){.width = x->width,
+                      .has_missing = x->has_missing,
+                      .is_periodic = x->is_periodic};
+    for (size_t i = 0; i < rows; i++) {
         TALLY_TRY(add_row(c, from_end ? rows - 1 - i : i));
-        *matches = sums_vanish(c, i + 1);
+        *matches |= sums_vanish(c, i + 1);
     }
     return TALLY_OK;
+}
+
+/* It leaves the sums of all rows. */
+static tally_status match_exactly(scan *c, bool from_end, bool *matches)
+{
+    bool has_periodic = false;
+
+    TALLY_TRY(add_all_rows(c, from_end, matches));
+    for (column *x = c->columns; x < c->columns + c->count; x++)
+        if (x->zeros > 1) has_periodic = x->is_periodic = true;
+    return has_periodic ? add_all_rows(c, from_end, matches) : TALLY_OK;
 }
 
 /* A chi-squared test.  Its bound is wide, since columns are correlated. */

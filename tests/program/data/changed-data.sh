@@ -196,6 +196,17 @@ first "${data[@]}"
 reports test 100 first --test-data test.csv
 reports train 200 first --test-data table.csv
 
+# A periodic column has the same statistics in any data.
+hourly() { noise "$@" | awk -F, '{ print NR % 24 "," $1 "," $9 }'; }
+hourly 240 1 | table
+hourly 120 2 | table test.csv
+first "${data[@]}"
+reports test 120 first --test-data test.csv
+second --data test.csv --label kind
+[[ -n $(field validate_loss <out) ]] || fail "later hours have no validation set"
+hourly 240 1 | awk -F, -v OFS=, '{ $1 = int($1 / 2) } 1' | table edited.csv
+reports train 240 first --test-data edited.csv
+
 # A task with targets of its own records the rows too, and one with episodes holds out no rows.
 rows 200 | sed '0~3s/c.$/c2/' | table
 first "${data[@]}" --task multitask --validate 0.2
