@@ -170,7 +170,7 @@ void cli_test_data_report(const tally_run *run, tally_split split, bool is_other
     if (run_scores_training_data(run, split))
         cli_say(
             stderr, prefix,
-            "the model has been trained on most of these samples, or on an earlier version of them, so this is a training score");
+            "this is a training score, since the model has been trained on many of these samples or on earlier versions of them");
     if (!is_other || split != TALLY_TEST || !(s->label_bytes[TALLY_TEST] > 0) ||
         get_path(run->options->data, "test", file) || *file ||
         get_path(run->options->data, "file", file) || !*file)
