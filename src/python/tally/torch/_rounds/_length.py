@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import contextlib
 import gc
+import math
 import sys
 import traceback
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 
 from torch.optim import Optimizer
@@ -16,7 +17,7 @@ from tally.torch._torch_internals import attribute, private
 FIRST_ASSUMPTION = 135  # steps: whole rounds, and so few that SparseLoCo's ranks keep all that they have not sent
 _GROWTH = 4
 _MIN_SCHEDULED = 50  # a shorter schedule probably counts epochs
-_MAX_EPOCHS = 400  # a longer one counts steps, even if it waits for a warm-up
+_MAX_EPOCHS = 400  # a longer one counts steps, even if the program advances it only after a warm-up
 _MAX_SAMPLED = 10 ** 6  # steps; a longer sampler stands for an endless one
 
 
@@ -32,20 +33,27 @@ def framework_progress() -> tuple[int, int]:
     return 0, 0
 
 
-def _schedulers(optimizers: Iterable[Optimizer]) -> Iterator[dict[str, Any]]:
-    """Yields their attributes.  An optimizer does not know its schedulers."""
-    for referrer in gc.get_referrers(*optimizers):
-        attributes = referrer if isinstance(referrer, dict) else getattr(referrer, "__dict__", {})
-        if "base_lrs" in attributes and "last_epoch" in attributes:
-            yield attributes
+class _Schedule(NamedTuple):
+    calls: int  # so far
+    total: float  # that it expects, or 0
 
 
-def _calls_of(scheduler: Mapping[str, Any]) -> float:
-    """Returns how often it expects to be advanced, or 0."""
+def _total_of(scheduler: Mapping[str, Any]) -> float:
+    if "_milestones" in scheduler:  # of a SequentialLR
+        last = _total_of(vars(scheduler["_schedulers"][-1]))
+        return last and max(scheduler["_milestones"], default=0) + last
     lengths = [scheduler.get("total_steps", 0), scheduler.get("T_max", 0)]
     for function in scheduler.get("lr_lambdas", ()):
         lengths.append(getattr(function, "keywords", {}).get("num_training_steps", 0))
-    return max((length for length in lengths if isinstance(length, (int, float))), default=0)
+    return max((length for length in lengths if isinstance(length, (int, float)) and math.isfinite(length)), default=0)
+
+
+def _schedules(optimizers: Iterable[Optimizer]) -> list[_Schedule]:
+    """An optimizer does not know its schedulers.  The phases of a SequentialLR count from their own start."""
+    referrers = (one if isinstance(one, dict) else getattr(one, "__dict__", {}) for one in gc.get_referrers(*optimizers))
+    found = [one for one in referrers if "last_epoch" in one and ("base_lrs" in one or "_milestones" in one)]
+    phases = {id(vars(phase)) for one in found if "_milestones" in one for phase in one["_schedulers"]}
+    return [_Schedule(one["last_epoch"], _total_of(one)) for one in found if id(one) not in phases]
 
 
 class FirstEpoch(NamedTuple):
@@ -67,9 +75,9 @@ def first_epoch() -> FirstEpoch:
     return min((epoch for epoch in found if epoch.steps <= _MAX_SAMPLED), default=FirstEpoch())
 
 
-def _scheduled_steps(scheduler: Mapping[str, Any], epoch: FirstEpoch, taken: int, ranks: int) -> float:
-    """Only its pace shows that it counts epochs.  Within a SequentialLR, it has -1 calls until its turn."""
-    calls, total = scheduler["last_epoch"], _calls_of(scheduler)
+def _scheduled_steps(schedule: _Schedule, epoch: FirstEpoch, taken: int, ranks: int) -> float:
+    """Only its pace shows that a scheduler counts epochs."""
+    calls, total = schedule
     if not (0 <= 2 * calls < taken and total <= _MAX_EPOCHS):
         return total // (ranks if "accelerate" in sys.modules else 1)  # which may advance it once for each rank
     return total * (taken // (calls + 1) if calls else epoch.steps)
@@ -80,7 +88,7 @@ def shown_steps(optimizers: Iterable[Optimizer], epoch: FirstEpoch, taken: int, 
 
     An ordinary epoch is no length, since a run may end long before it does.
     """
-    scheduled = [_scheduled_steps(scheduler, epoch, taken, ranks) for scheduler in _schedulers(optimizers)]
+    scheduled = [_scheduled_steps(schedule, epoch, taken, ranks) for schedule in _schedules(optimizers)]
     return int(max(scheduled, default=0) or epoch.steps * epoch.is_whole_run)
 
 
