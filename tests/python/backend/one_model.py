@@ -262,11 +262,19 @@ def test_a_mask_survives_a_resume_and_ends_with_the_pruning() -> None:
 
 
 def test_zeros_that_only_one_group_trains_are_no_mask() -> None:
-    for reset in (lambda a: a.zero_()), (lambda a: a[1:7, 1:3].zero_()), (lambda a: a.clamp_(max=0.01)):
+    for reset in (lambda a: a.zero_()), (lambda a: a[1:7, 1:3].zero_()), (lambda a: a.add_(torch.arange(-2, 2)).clamp_(min=0)):
         use(STRATEGIES[0])
         model = train(ddp(), 7)
         reset(model.module.a.data)
         assert weights(train(model, 20).eval()).all()
+
+
+def test_a_mask_in_a_buffer_is_that_of_the_first_group() -> None:
+    use(STRATEGIES[0])
+    (module := Sum()).register_buffer("mask", torch.ones(8, 4))
+    model = train(DDP(module), 7)
+    module.mask[GROUP] = 0
+    assert (train(model, 2).eval().module.mask == 1).all(1).tolist() == [False] + 7 * [True]
 
 
 def test_a_change_after_every_step_is_part_of_it() -> None:
@@ -578,7 +586,9 @@ def test_a_scheduler_that_follows_a_warm_up_counts_steps() -> None:
     phases = [schedules.LinearLR(optimizer), schedules.CosineAnnealingLR(optimizer, 200)]
     schedule = schedules.SequentialLR(optimizer, phases, [10])
     train(model, 2, lambda: (optimizer.step(), schedule.step()))
-    assert _replicas.find(model.parameters())[0].rounds.assumed == 200
+    assert _replicas.find(model.parameters())[0].rounds.assumed == 210
+    train(model, 10, lambda: (optimizer.step(), schedule.step()))
+    assert _length.shown_steps([optimizer], _length.FirstEpoch(2000), 12, SIZE) == 210
 
 
 def test_a_sampler_shows_the_length() -> None:

@@ -34,13 +34,20 @@ def find_different(tensors: Sequence[torch.Tensor], comm: Comm) -> list[torch.Te
     return [tensor for tensor, differs in zip(tensors, highest != ~inverted_lowest) if differs]
 
 
+def _is_mask(values: torch.Tensor) -> bool:
+    return bool(values.any() and ((values == 0) | (values == 1)).all())
+
+
 def average_buffers(buffers: Sequence[torch.Tensor], comm: Comm) -> None:
-    """Averages those of floating-point numbers.  Masks and tables that all ranks share are not sent.  Collective."""
+    """Averages those of floating-point numbers that differ.  A mask of zeros and ones gets rank 0's values.  Collective."""
     buffers = [buffer for buffer in buffers if buffer.is_floating_point() and 0 not in buffer.stride()]
     if not compare(comm, "averaging buffers", repr([buffer.shape for buffer in buffers]).encode()).same or not buffers:
         return
     if different := find_different(buffers, comm):
-        means = torch.cat([_staging.to_host(buffer).reshape(-1).double() for buffer in different])
+        values = [_staging.to_host(buffer).reshape(-1).double() for buffer in different]
+        are_masks = comm.all_reduce(np.array([_is_mask(own) for own in values], np.int32), "min")
+        shares = (comm.size * (comm.rank == 0) if is_mask else 1 for is_mask in are_masks)
+        means = torch.cat([share * own for share, own in zip(shares, values)])
         comm.all_reduce(means.numpy(), "mean")
         for buffer, mean in zip(different, means.split([buffer.numel() for buffer in different])):
             buffer.detach().copy_(mean.view(buffer.shape))

@@ -71,6 +71,10 @@ class _Probe:
     def zeros(self) -> Tensor:
         return torch.zeros(len(self._weights), dtype=torch.float32, device=self.device)
 
+    def any(self, flags: Tensor) -> Tensor:
+        """Returns for each tensor whether its part of a sample has a flag."""
+        return self.sizes(flags.float()) > 0
+
     def spread(self, flags: Tensor) -> Tensor:
         """Returns for each value of a sample the flag of its tensor."""
         return flags[self._tensor_of]
@@ -94,7 +98,7 @@ class Changes:
         self._update = torch.zeros_like(self._trained)
         self._round: Tensor | None = None  # what a round has changed since the last step
         self._undone = self._steps = 0
-        self._last_edits = torch.zeros_like(self._trained, dtype=torch.bool).expand(2, -1)
+        self._pruned = torch.zeros_like(self._trained, dtype=torch.bool)  # by an edit, and zero before every step since
         self._frequency = self._usual = self._probe.zeros()  # of recent changes
         self._edited = self._changed = self._probe.zeros().bool()  # since the groups were equal, and since the last step
 
@@ -105,12 +109,12 @@ class Changes:
         expected = _MAX_GROWTH * self._usual + 2 * self._probe.sizes(self._latest.sample - self._before_step)
         return size, changed, changed & ((self._frequency <= 1) | (size > expected))
 
-    def _after_edits(self, now: _Look, edited: Tensor) -> Tensor:
-        """Returns :meth:`last_edits` with these ones."""
+    def _pruned_after(self, now: _Look, edited: Tensor) -> Tensor:
+        """Adds the values that these edits have set to zero.  A tensor of only zeros was reset, and not pruned."""
         if self._steps <= _FIRST_STEPS:
-            return self._last_edits
-        outcome = torch.stack([(now.sample == 0) & (self._latest.sample != 0), now.sample != 0])
-        return outcome.where(self._probe.spread(edited), self._last_edits)
+            return self._pruned
+        zeroed = (now.sample == 0) & (self._latest.sample != 0) & self._probe.spread(edited)
+        return (self._pruned | zeroed) & self._probe.spread(now.norms > 0)
 
     def observe(self) -> None:
         """Records what the program has changed since the last step, round or call."""
@@ -119,7 +123,7 @@ class Changes:
             return
         size, changed, edited = self._judge(now)
         self._edited, self._changed = self._edited | edited, self._changed | changed
-        self._last_edits = self._after_edits(now, edited)
+        self._pruned = self._pruned_after(now, edited)
         self._latest, self._frequency, self._usual = now, self._frequency + changed, self._usual.maximum(size)
 
     def after_step(self) -> None:
@@ -127,6 +131,7 @@ class Changes:
         self._steps += 1
         self._before_step, self._latest = self._latest.sample, self._probe.look()
         self._frequency, self._usual = _DECAY * self._frequency, _DECAY * self._usual
+        self._pruned = self._pruned & ~self._probe.spread(self._probe.any(self._pruned & (self._before_step != 0)))
         self._changed = torch.zeros_like(self._changed)
         update = self._latest.sample - self._trained
         if self._round is not None:
@@ -168,13 +173,9 @@ class Changes:
         """Returns those, and the tensors with any observed change since the last step."""
         return [edited or changed for edited, changed in zip(self.edited(), self._read(self._changed))]
 
-    def last_edits(self) -> Tensor:
-        """Returns two rows: the values of the sample that each tensor's last edit has set to zero, and has left nonzero."""
-        return self._last_edits.cpu()
-
-    def count(self, row: Tensor) -> list[float]:
-        """Returns each tensor's number of flags in such a row."""
-        return self._probe.sizes(row.to(self._probe.device, torch.float32)).tolist()
+    def masked(self) -> list[bool]:
+        """Returns the tensors in which the program keeps at zero what it has pruned."""
+        return self._read(self._probe.any(self._pruned))
 
     def has_new_edit(self) -> bool:
         """Returns whether :meth:`observe` would find an edit.  The program may still take it back."""
@@ -183,20 +184,19 @@ class Changes:
     def forget_edits(self) -> None:
         """The groups have the same weights again."""
         self._edited = self._changed = torch.zeros_like(self._edited)
-        self._last_edits = torch.zeros_like(self._last_edits)
 
     def state_dict(self) -> dict[str, Any]:
         """Returns what decides about the rounds to come."""
         now = self._probe.look()
         size, changed, edited = self._judge(now)
         parts = {"edited": self._edited | edited, "frequency": self._frequency + changed, "usual": self._usual.maximum(size)}
-        parts["last_edits"] = self._after_edits(now, edited)
+        parts["pruned"] = self._pruned_after(now, edited)
         return {"steps": self._steps, **{name: part.cpu().tolist() for name, part in parts.items()}}
 
     def load_state_dict(self, state: Mapping[str, Any]) -> None:
         """Loads a result of :meth:`state_dict`."""
         self._edited, self._frequency, self._usual = (torch.tensor(state[name], device="cpu").to(self._probe.device)
                                                       for name in ("edited", "frequency", "usual"))
-        if "last_edits" in state:
+        if "pruned" in state:
             self._steps = state["steps"]
-            self._last_edits = torch.tensor(state["last_edits"], dtype=torch.bool, device="cpu").to(self._probe.device)
+            self._pruned = torch.tensor(state["pruned"], dtype=torch.bool, device="cpu").to(self._probe.device)

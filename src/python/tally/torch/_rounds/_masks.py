@@ -1,4 +1,4 @@
-"""Keeps the first group's mask where the groups have pruned different weights.
+"""Keeps the first group's mask where the program has pruned weights.
 
 A program that prunes by magnitude within a round reads its group's weights, so the masks differ in a few values, which
 the other groups would train again.  Under DDP all ranks have the mask of rank 0, and that is the one which it saves.
@@ -14,28 +14,16 @@ import torch
 from torch import Tensor
 
 from tally._comm import Comm
-from tally.torch._rounds._changes import Changes
-
-_MIN_ZEROED = 2  # of a tensor's sample; fewer may be the work of a bound
 
 
-def find_unlike_masks(changes: Changes, comm: Comm, earlier: Sequence[bool]) -> list[bool]:
-    """Returns for each tensor whether the groups have pruned it differently, after their latest edits.  Collective."""
-    edits = changes.last_edits()
-    all_have_zeroed = comm.all_reduce(np.array(changes.count(edits[0])), "min") > 0
-    zeroed, nonzero = torch.from_numpy(comm.all_reduce(edits.int().numpy(), "max")).bool()
-    are_unlike = bool((zeroed & nonzero).any())  # one tensor's sample may miss the few values that differ
-    found = []
-    for was_unlike, by_all, zeros, others in zip(earlier, all_have_zeroed.tolist(), changes.count(zeroed), changes.count(nonzero)):
-        is_cleared, is_pruned = zeros > 0 and others == 0, by_all and zeros >= _MIN_ZEROED
-        found.append(not is_cleared and (was_unlike or are_unlike and is_pruned))
-    return found
+def agree_on_masks(masked: Sequence[bool], earlier: Sequence[bool], comm: Comm) -> list[bool]:
+    """Returns the tensors that have a mask.  Collective.
 
-
-def pruning_masks(model: torch.nn.Module) -> list[Tensor]:
-    """Returns the buffers in which ``torch.nn.utils.prune`` keeps its masks."""
-    masked = {name.removesuffix("_orig") + "_mask" for name, _ in model.named_parameters() if name.endswith("_orig")}
-    return [buffer for name, buffer in model.named_buffers() if name in masked]
+    A new one must hold in all groups, since a group without data for a row leaves it at zero too.  From then on only the
+    first group's counts, because rounds give the others values where only they have pruned.
+    """
+    votes = [holds or was_masked and comm.rank > 0 for holds, was_masked in zip(masked, earlier)]
+    return [bool(vote) for vote in comm.all_reduce(np.array(votes, np.int32), "min")]
 
 
 def copy_first_zeros(values: Tensor, comm: Comm) -> None:

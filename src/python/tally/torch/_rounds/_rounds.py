@@ -22,7 +22,7 @@ from tally.torch._flat import FlatWeights, check_precision
 from tally.torch._method import Method, numbered
 from tally.torch._rounds._changes import Changes
 from tally.torch._rounds._length import FirstEpoch, assume_length, first_epoch, shown_steps
-from tally.torch._rounds._masks import copy_first_zeros, find_unlike_masks
+from tally.torch._rounds._masks import agree_on_masks, copy_first_zeros
 from tally.torch._rounds._weights import Peers, Weight, moving_copies
 
 _AGREEMENT_STEPS = 30  # at least, between two agreements on edits if rounds do not wait for all ranks
@@ -53,7 +53,7 @@ class Rounds(abc.ABC, Generic[W, M]):
         self._mine = [weight for weight in weights if peers.exchanges(weight)]
         self.optimizers: weakref.WeakSet[Optimizer] = weakref.WeakSet()
         self.steps = self.taken = self.assumed = self._restarts = 0
-        self._has_unlike_masks = [False] * len(weights)
+        self._has_mask = [False] * len(weights)
         self._epoch = FirstEpoch()
         self.flat = self._new_flat()
 
@@ -88,15 +88,13 @@ class Rounds(abc.ABC, Generic[W, M]):
         self._read()
         return action() if self._mine else None
 
-    def _unlike_masks(self) -> list[W]:
-        """Returns the weights of this rank that the groups have pruned differently."""
-        return [w for w in itertools.compress(self.weights, self._has_unlike_masks) if self._peers.exchanges(w)]
-
     def _with_first_mask(self, parts: Sequence[Tensor]) -> dict[W, Tensor]:
         """Returns the trainer's values for each weight that this rank exchanges.  The first group keeps its pruned ones."""
         values = {weight: part.view(weight.values.shape) for weight, part in zip(self._mine, parts)}
-        for weight in self._unlike_masks() if self._peers.comm.rank == 0 else ():
-            values[weight] = values[weight].masked_fill((weight.values == 0).cpu(), 0)
+        if self._peers.comm.rank == 0 and any(self._has_mask):
+            for weight, has_mask, holds in zip(self.weights, self._has_mask, self.changes.masked()):
+                if has_mask and holds and weight in values:
+                    values[weight] = values[weight].masked_fill((weight.values == 0).cpu(), 0)
         return values
 
     def _common_values(self) -> dict[W, Tensor]:
@@ -111,7 +109,7 @@ class Rounds(abc.ABC, Generic[W, M]):
                 if weight not in unwritten:
                     weight.values.copy_(values)
             if averaged is not None:
-                for weight in self._unlike_masks():
+                for weight in filter(self._peers.exchanges, itertools.compress(self.weights, self._has_mask)):
                     copy_first_zeros(weight.values, self._peers.comm)
                 self._peers.average(list(itertools.compress(self.weights, averaged)))
             self._peers.distribute(self.weights)
@@ -186,10 +184,8 @@ class Rounds(abc.ABC, Generic[W, M]):
         self.changes.observe()
         has_result = self._end_round()
         changed = self._peers.on_any_rank(self.changes.changed() if has_result else self.changes.edited())
-        if any(changed):
-            unlike = find_unlike_masks(self.changes, self._peers.comm, self._has_unlike_masks)
-            self._has_unlike_masks = self._peers.on_any_rank(unlike)
-        if has_result or any(changed) or any(self._has_unlike_masks):
+        self._has_mask = self._peers.on_any_rank(agree_on_masks(self.changes.masked(), self._has_mask, self._peers.comm))
+        if has_result or any(changed) or any(self._has_mask):
             self._write(changed if has_result else [True] * len(changed), averaged=changed)
         self.changes.forget_edits()
         return any(changed)
@@ -199,11 +195,11 @@ class Rounds(abc.ABC, Generic[W, M]):
     def progress(self) -> dict[str, Any]:
         """Returns the state beside that of the trainer."""
         return {"steps": self.steps, "taken": self.taken, "derived": self.strategy.derived, "assumed": self.assumed,
-                "changes": self.changes.state_dict(), "unlike_masks": self._has_unlike_masks, "epoch": list(self._epoch)}
+                "changes": self.changes.state_dict(), "has_mask": self._has_mask, "epoch": list(self._epoch)}
 
     def _resume(self, saved: Mapping[str, Any]) -> None:
         """Follows :meth:`_open` with the trainer's state."""
         self.steps, self._epoch = saved.get("steps", 0), FirstEpoch(*saved.get("epoch", ()))
-        self._has_unlike_masks = saved.get("unlike_masks", self._has_unlike_masks)
+        self._has_mask = saved.get("has_mask", self._has_mask)
         if "changes" in saved:
             self.changes.load_state_dict(saved["changes"])
