@@ -107,14 +107,18 @@ class Changes:
         size = self._probe.sizes(now.sample - self._latest.sample)
         changed = (size > 0) | (now.norms != self._latest.norms)
         expected = _MAX_GROWTH * self._usual + 2 * self._probe.sizes(self._latest.sample - self._before_step)
-        return size, changed, changed & ((self._frequency <= 1) | (size > expected))
+        return size, changed, changed & ((self._frequency <= 1) | (size > expected) | self._has_first_zeros(now))
+
+    def _has_first_zeros(self, now: _Look) -> Tensor:
+        """Pruning the smallest values may change less than a clipping does.  A bound at zero only undoes a change of sign."""
+        zeroed = (now.sample == 0) & (self._latest.sample * self._before_step > 0)
+        return (self._probe.sizes(zeroed.float()) > 1) & ~self._probe.any(self._before_step == 0)
 
     def _pruned_after(self, now: _Look, edited: Tensor) -> Tensor:
         """Adds the values that these edits have set to zero.  A tensor of only zeros was reset, and not pruned."""
         if self._steps <= _FIRST_STEPS:
             return self._pruned
-        zeroed = (now.sample == 0) & (self._latest.sample != 0) & self._probe.spread(edited)
-        return (self._pruned | zeroed) & self._probe.spread(now.norms > 0)
+        return self._pruned | (now.sample == 0) & (self._latest.sample != 0) & self._probe.spread(edited & (now.norms > 0))
 
     def observe(self) -> None:
         """Records what the program has changed since the last step, round or call."""
