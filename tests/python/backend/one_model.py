@@ -247,23 +247,24 @@ def test_the_mask_of_the_first_group_stays() -> None:
         assert pruned == [[0, 0], [2, 0], [2, 1], [2, 2], [2, 3], [7, 0]], (flags, pruned)
 
 
+@mock.patch.dict(globals(), X=torch.eye(8))
 def test_a_mask_is_found_among_larger_changes_and_survives_a_reset() -> None:
     use(STRATEGIES[0])
     model, kept = ddp(), torch.ones(8, 4)
     a, optimizer = model.module.a, sgd(model.parameters())
-    kept[0, GROUP] = kept[0, 2] = kept[4, GROUP] = kept[4, 2] = 0
-    a.data.copy_(kept * 0.5 + 0.01)
+    kept[0, GROUP] = kept[0, 2] = 0
+    a.data.fill_(0.01)
 
     def step() -> None:
         optimizer.step()
-        a.data[1::4].mul_(0.9)
+        a.data[1:].mul_(0.9)
 
     a.register_hook(lambda gradient: gradient * kept)
     train(model, 12, step)
-    a.data.mul_(kept)
-    train(model, 12, step)
-    a.data.zero_()
-    assert (weights(train(model, 24, step).eval())[0, :4] == 0).nonzero().tolist() == [[0, 0], [0, 2]]
+    for edit in (lambda: a.data.mul_(kept)), a.data.zero_:
+        edit()
+        assert (weights(train(model, 12, step).eval())[0] == 0).nonzero().tolist() == [[0, 0], [0, 2]]
+        model.train()
 
 
 def test_a_mask_survives_a_resume_and_ends_with_the_pruning() -> None:
