@@ -110,9 +110,10 @@ class Changes:
         return size, changed, changed & ((self._frequency <= 1) | (size > expected) | self._has_first_zeros(now))
 
     def _has_first_zeros(self, now: _Look) -> Tensor:
-        """Pruning the smallest values may change less than a clipping does.  A bound at zero only undoes a change of sign."""
-        zeroed = (now.sample == 0) & (self._latest.sample * self._before_step > 0)
-        return (self._probe.sizes(zeroed.float()) > 1) & ~self._probe.any(self._before_step == 0)
+        """Pruning the smallest values may change less than a clipping does.  A bound at zero differs: it removes one sign."""
+        probe, zeroed = self._probe, (now.sample == 0) & (self._latest.sample != 0)
+        keeps_sign = [probe.any(zeroed & (sign * self._latest.sample > 0)) & probe.any(sign * now.sample > 0) for sign in (1, -1)]
+        return (probe.sizes(zeroed.float()) > 1) & (keeps_sign[0] | keeps_sign[1]) & ~probe.any(self._before_step == 0)
 
     def _pruned_after(self, now: _Look, edited: Tensor) -> Tensor:
         """Adds the values that these edits have set to zero.  A tensor of only zeros was reset, and not pruned."""
