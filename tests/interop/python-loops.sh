@@ -9,7 +9,7 @@ use_pytorch_2
 use_package
 MPIEXEC=${MPIEXEC/--timeout 300/--timeout 1500} # train.py limits each loop itself
 
-loops=(17 23 73 84 159) # batch norm on one rank, copied and discarded gradients, a table, spikes, overflows, a rollback
+loops=(17 73 1019) # with many habits each
 [[ -z ${TALLY_TEST_FULL:-} ]] || loops=(0-199)
 "$python" "$root/tests/python/loops/compare.py" "${loops[@]}" || fail "some loops differ from torchrun's"
 finish
