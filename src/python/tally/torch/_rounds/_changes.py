@@ -109,17 +109,29 @@ class Changes:
         expected = _MAX_GROWTH * self._usual + 2 * self._probe.sizes(self._latest.sample - self._before_step)
         return size, changed, changed & ((self._frequency <= 1) | (size > expected) | self._has_first_zeros(now))
 
+    def _zeroed(self, now: _Look) -> Tensor:
+        return (now.sample == 0) & (self._latest.sample != 0)
+
     def _has_first_zeros(self, now: _Look) -> Tensor:
-        """Pruning the smallest values may change less than a clipping does.  A bound at zero differs: it removes one sign."""
-        probe, zeroed = self._probe, (now.sample == 0) & (self._latest.sample != 0)
-        keeps_sign = [probe.any(zeroed & (sign * self._latest.sample > 0)) & probe.any(sign * now.sample > 0) for sign in (1, -1)]
-        return (probe.sizes(zeroed.float()) > 1) & (keeps_sign[0] | keeps_sign[1]) & ~probe.any(self._before_step == 0)
+        """Finds a pruning of the smallest values, which may change less than a clipping does.
+
+        A bound at zero is no pruning.  It leaves no value with the sign of those that it has set to zero.
+        """
+        probe, zeroed = self._probe, self._zeroed(now)
+
+        def leaves(sign: int) -> Tensor:
+            return probe.any(zeroed & (sign * self._latest.sample > 0)) & probe.any(sign * now.sample > 0)
+
+        are_several = probe.sizes(zeroed.float()) > 1
+        had_zeros = probe.any(self._before_step == 0)
+        return are_several & (leaves(1) | leaves(-1)) & ~had_zeros
 
     def _pruned_after(self, now: _Look, edited: Tensor) -> Tensor:
         """Adds the values that these edits have set to zero.  A tensor of only zeros was reset, and not pruned."""
         if self._steps <= _FIRST_STEPS:
             return self._pruned
-        return self._pruned | (now.sample == 0) & (self._latest.sample != 0) & self._probe.spread(edited & (now.norms > 0))
+        may_be_pruned = edited & (now.norms > 0)
+        return self._pruned | (self._zeroed(now) & self._probe.spread(may_be_pruned))
 
     def observe(self) -> None:
         """Records what the program has changed since the last step, round or call."""

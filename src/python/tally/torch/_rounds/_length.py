@@ -7,7 +7,7 @@ import gc
 import math
 import sys
 import traceback
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, NamedTuple
 
 from torch.optim import Optimizer
@@ -48,10 +48,17 @@ def _total_of(scheduler: Mapping[str, Any]) -> float:
     return max((length for length in lengths if isinstance(length, (int, float)) and math.isfinite(length)), default=0)
 
 
+def _schedulers(optimizers: Iterable[Optimizer]) -> Iterator[dict[str, Any]]:
+    """Yields their attributes.  An optimizer does not know its schedulers."""
+    for referrer in gc.get_referrers(*optimizers):
+        attributes = referrer if isinstance(referrer, dict) else getattr(referrer, "__dict__", {})
+        if "last_epoch" in attributes and ("base_lrs" in attributes or "_milestones" in attributes):
+            yield attributes
+
+
 def _schedules(optimizers: Iterable[Optimizer]) -> list[_Schedule]:
-    """An optimizer does not know its schedulers.  The phases of a SequentialLR count from their own start."""
-    referrers = (one if isinstance(one, dict) else getattr(one, "__dict__", {}) for one in gc.get_referrers(*optimizers))
-    found = [one for one in referrers if "last_epoch" in one and ("base_lrs" in one or "_milestones" in one)]
+    """Leaves out the phases of a SequentialLR, which count from their own start."""
+    found = list(_schedulers(optimizers))
     phases = {id(vars(phase)) for one in found if "_milestones" in one for phase in one["_schedulers"]}
     return [_Schedule(one["last_epoch"], _total_of(one)) for one in found if id(one) not in phases]
 

@@ -129,7 +129,8 @@ class Rounds(abc.ABC, Generic[W, M]):
         if not length and "strategy" in options and not names_rounds:
             self._epoch = self._epoch if self.taken else first_epoch()
             shown = shown_steps(self.optimizers, self._epoch, self.taken, self._peers.everyone.size)
-            assumed = assume_length(self.taken, int(self._peers.everyone.all_reduce(np.array([shown], np.int64), "min")[0]))
+            (shortest,) = self._peers.everyone.all_reduce(np.array([shown], np.int64), "min")
+            assumed = assume_length(self.taken, int(shortest))
         derived = self.strategy.derive(length or assumed)
         return type(self.strategy)(options, derived), assumed if derived else 0
 
@@ -184,7 +185,8 @@ class Rounds(abc.ABC, Generic[W, M]):
         self.changes.observe()
         has_result = self._end_round()
         changed = self._peers.on_any_rank(self.changes.changed() if has_result else self.changes.edited())
-        self._has_mask = self._peers.on_any_rank(agree_on_masks(self.changes.masked(), self._has_mask, self._peers.comm))
+        agreed = agree_on_masks(self.changes.masked(), self._has_mask, self._peers.comm)
+        self._has_mask = self._peers.on_any_rank(agreed)
         if has_result or any(changed) or any(self._has_mask):
             self._write(changed if has_result else [True] * len(changed), averaged=changed)
         self.changes.forget_edits()

@@ -133,7 +133,9 @@ class GroupRounds(Rounds[Replica, Strategy]):
 
     def lend_common(self) -> bool:
         """Gives the model the weights of the last round until :meth:`take_back`, and returns whether it could."""
-        if not (self._has_common and self.unmerged and self.is_intact()) or any(self.changes.edited()) or self.has_new_edit():
+        if not (self._has_common and self.unmerged and self.is_intact()):
+            return False
+        if any(self.changes.edited()) or self.has_new_edit():
             return False
         self._has_new_shards = True
         return self._common.lend(self.weights, self._common_values())
