@@ -611,6 +611,15 @@ def test_a_scheduler_that_follows_a_warm_up_counts_steps() -> None:
     assert _length.shown_steps([optimizer], _length.FirstEpoch(2000), 12, SIZE) == 210
 
 
+def test_a_scheduler_with_milestones_shows_at_least_the_last() -> None:
+    optimizer, schedules = sgd(Sum().parameters()), torch.optim.lr_scheduler
+    own = schedules.ConstantLR(optimizer)
+    own._milestones = [30, 60]
+    assert _length.shown_steps([optimizer], _length.FirstEpoch(), 0, SIZE) == 0
+    sequence = schedules.SequentialLR(optimizer, [schedules.CosineAnnealingLR(optimizer, 5000), own], [5000])
+    assert _length.shown_steps([sequence.optimizer], _length.FirstEpoch(), 0, SIZE) == 5000
+
+
 def test_a_sampler_shows_the_length() -> None:
     use("--strategy diloco")
     for samples, epochs, assumed in (400, 0, 540), (400, 10, 2000), (6000, 0, 3000), (10 ** 10, 0, 540):

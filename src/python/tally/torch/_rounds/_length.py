@@ -38,10 +38,14 @@ class _Schedule(NamedTuple):
     total: float  # that it expects, or 0
 
 
+def _is_sequential(scheduler: Mapping[str, Any]) -> bool:
+    return "_milestones" in scheduler and "_schedulers" in scheduler
+
+
 def _total_of(scheduler: Mapping[str, Any]) -> float:
-    if "_milestones" in scheduler:  # of a SequentialLR
-        last = _total_of(vars(scheduler["_schedulers"][-1]))
-        return last and max(scheduler["_milestones"], default=0) + last
+    if _is_sequential(scheduler):
+        last_start: int = max(scheduler["_milestones"], default=0)
+        return last_start + _total_of(vars(scheduler["_schedulers"][-1]))
     lengths = [scheduler.get("total_steps", 0), scheduler.get("T_max", 0)]
     for function in scheduler.get("lr_lambdas", ()):
         lengths.append(getattr(function, "keywords", {}).get("num_training_steps", 0))
@@ -52,14 +56,14 @@ def _schedulers(optimizers: Iterable[Optimizer]) -> Iterator[dict[str, Any]]:
     """Yields their attributes.  An optimizer does not know its schedulers."""
     for referrer in gc.get_referrers(*optimizers):
         attributes = referrer if isinstance(referrer, dict) else getattr(referrer, "__dict__", {})
-        if "last_epoch" in attributes and ("base_lrs" in attributes or "_milestones" in attributes):
+        if "last_epoch" in attributes and ("base_lrs" in attributes or _is_sequential(attributes)):
             yield attributes
 
 
 def _schedules(optimizers: Iterable[Optimizer]) -> list[_Schedule]:
     """Leaves out the phases of a SequentialLR, which count from their own start."""
     found = list(_schedulers(optimizers))
-    phases = {id(vars(phase)) for one in found if "_milestones" in one for phase in one["_schedulers"]}
+    phases = {id(vars(phase)) for one in found if _is_sequential(one) for phase in one["_schedulers"]}
     return [_Schedule(one["last_epoch"], _total_of(one)) for one in found if id(one) not in phases]
 
 
