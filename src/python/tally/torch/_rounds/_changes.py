@@ -127,11 +127,15 @@ class Changes:
         return are_several & (leaves(1) | leaves(-1)) & ~had_zeros
 
     def _pruned_after(self, now: _Look, edited: Tensor) -> Tensor:
-        """Adds the values that these edits have set to zero.  A tensor of only zeros was reset, and not pruned."""
+        """Returns the values that each tensor's latest pruning has set to zero, since it may release earlier ones.
+
+        A tensor of only zeros was reset, and not pruned.
+        """
         if self._steps <= _FIRST_STEPS:
             return self._pruned
-        may_be_pruned = edited & (now.norms > 0)
-        return self._pruned | (self._zeroed(now) & self._probe.spread(may_be_pruned))
+        zeroed = self._zeroed(now)
+        is_pruned = edited & (now.norms > 0) & self._probe.any(zeroed)
+        return zeroed.where(self._probe.spread(is_pruned), self._pruned)
 
     def observe(self) -> None:
         """Records what the program has changed since the last step, round or call."""
