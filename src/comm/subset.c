@@ -48,8 +48,9 @@ tally_status subset_share_status(tally_comm *c, int ranks, const bool *is_idle,
 {
     struct {
         tally_status status;
+        bool is_ragged;
         char message[TALLY_SENTENCE_MOST];
-    } o = {.status = status};
+    } o = {status, c->ragged};
 
     if (status) snprintf(o.message, sizeof o.message, "%s", tally_error_sentence());
     if (is_idle ? is_idle[c->rank] : !subset_contains(c, ranks, c->rank))
@@ -58,5 +59,6 @@ tally_status subset_share_status(tally_comm *c, int ranks, const bool *is_idle,
     for (int r = 1; c->rank == 0 && r < c->size; r++)
         if (is_idle ? is_idle[r] : !subset_contains(c, ranks, r))
             TALLY_TRY(tally_send(c, r, SUBSET_TAG, &o, sizeof o));
+    c->ragged |= o.is_ragged;
     return o.status ? tally_error_adopt(o.status, o.message) : TALLY_OK;
 }

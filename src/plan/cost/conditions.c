@@ -15,18 +15,24 @@
 #include <math.h>
 #include <string.h>
 
-bool auto_suits_fewer_hosts(const settings *request)
+bool auto_suits_any_ranks(const settings *request)
 {
     const tally_config *o = request->resolved;
     const void *attack = tally_spec_member(&tally_attack_family, o->attack);
 
-    if (o->steps && o->accumulate && !o->global_batch &&
-        tally_settings_given(request, "accumulate"))
-        return false;
     return o->pipeline == 1 && !o->groups && !o->ranks && !o->guard && !o->balance &&
            strcmp(o->batch_shares, "none") == 0 &&
            !tally_spec_provides(&tally_shards_family, o->shards, "owned_samples") &&
            (!attack || tally_attack_only_delays(attack));
+}
+
+bool auto_suits_fewer_hosts(const settings *request)
+{
+    const tally_config *o = request->resolved;
+
+    return auto_suits_any_ranks(request) &&
+           !(o->steps && o->accumulate && !o->global_batch &&
+             tally_settings_given(request, "accumulate"));
 }
 
 /* --balance in either sense, or given shares, are the user's answer to unequal speeds. */

@@ -51,6 +51,9 @@ static inline bool auto_is_own_method(const auto_conditions *c, size_t method)
 /* Whether fewer ranks can train on the same samples with these options. */
 bool auto_suits_fewer_hosts(const settings *request);
 
+/* Whether no option ties samples or roles to the numbers of the ranks. */
+bool auto_suits_any_ranks(const settings *request);
+
 /* Whether a result may depend on the order in which ranks finish, as with --balance or a server. */
 bool auto_may_follow_timings(const auto_conditions *c);
 

@@ -9,6 +9,7 @@
 #include "base/declaration.h"
 #include "base/scalar.h"
 #include "base/spec/pairs.h"
+#include "comm/nodes.h"
 #include "comm/subset.h"
 #include "parallel/buckets/owner_exchange.h"
 #include "parallel/exchange/levels.h"
@@ -17,6 +18,7 @@
 #include "plan/method/micro_batches.h"
 #include "plan/recipe/recipe_constants.h"
 #include "train/common/learner/work_distribution.h"
+#include "train/server/server.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -211,11 +213,16 @@ cost_job auto_cost_job(const auto_conditions *c, const tally_config *o, size_t m
 static void scale_server_job(const auto_conditions *c, const auto_plan *plan,
                              double worker_time, cost_job *job)
 {
+    const int hosts = server_count_hosts(&job->network);
     double server_time =
         plan->servers == CANDIDATE_ALL_SERVE ? worker_time : c->times[0];
 
-    for (int r = 1; r < plan->servers; r++)
-        server_time = fmax(server_time, c->times[r]);
+    for (int s = 1; s < plan->servers; s++) {
+        const int rank =
+            hosts > 1 ? tally_nodes_rank(c->comm->topology, s % hosts, 0) : s;
+
+        server_time = fmax(server_time, c->times[rank]);
+    }
     job->first_rank_speed = worker_time / c->times[0];
     job->work *= worker_time;
     job->serve *= server_time;

@@ -56,6 +56,7 @@ typedef struct job_kind {
     bool only_evaluates;
     bool keeps_ranks;        /* their numbers must not change */
     bool allows_fewer_hosts; /* some ranks may stay idle */
+    bool may_move_rank_0;    /* the run's rank 0 need not be that of the job */
 } job_kind;
 
 /* What plan/resume has found out about a request. */

@@ -15,7 +15,10 @@
 #include "comm/collective/blocking.h"
 #include "comm/nodes.h"
 #include "comm/transport/sim/faults.h"
+#include "plan/request/settings.h"
 #include "run/balance/balance.h"
+#include "run/config/config.h"
+#include "run/internals.h"
 
 #include <math.h>
 
@@ -84,30 +87,70 @@ tally_status auto_compare_speeds(const tally_run *run, const double *times,
     return TALLY_OK;
 }
 
+/* If all ranks share a host, each of them stands for one. */
+static int host_of(const tally_comm *c, int rank)
+{
+    return c->nodes > 1 ? c->topology->node[rank] : rank;
+}
+
+/* Of several hosts with slow links only the first is known, so any later host may be one of them. */
+static bool has_slow_link(tally_slow_hosts slow, int host)
+{
+    return slow.count == 1 ? host == slow.first : slow.count && host >= slow.first;
+}
+
+/* The host of the run's rank 0.  The files of the run are expected on the first host, so another one has
+ * to be clearly faster.  Under --survive, no rank is sure to live until they could be copied there. */
+static int choose_first_host(const tally_run *run, const double *times, int hosts)
+{
+    static const double min_gain = 1.5;
+    const tally_slow_hosts slow = tally_network_of(run->comm).slow;
+    int best = -1;
+
+    if (run->comm->nodes == 1 || !run_settings(run)->job.may_move_rank_0 ||
+        run_internals_of(run)->facts.survives)
+        return 0;
+    for (int host = 0; host < hosts; host++)
+        if (!has_slow_link(slow, host) &&
+            (best < 0 || (times[best] >= min_gain * times[host] &&
+                          exceeds_noise(run, times[best], times[host]))))
+            best = host;
+    return best < 0 ? 0 : best;
+}
+
+static int site_of(const tally_comm *c, int rank)
+{
+    return c->topology->sites ? c->topology->sites->node[rank] : 0;
+}
+
 /* The key has the speed in its lowest 12 bits.  The search needs the rank of a simulated fault as it is. */
 tally_status auto_sort_hosts(tally_run *run, double seconds)
 {
     tally_comm *c = run->comm;
-    const int *node = c->topology->node, host = c->nodes > 1 ? node[c->rank] : c->rank;
+    const int hosts = c->nodes > 1 ? c->nodes : c->size, host = host_of(c, c->rank);
     const tally_slow_hosts slow = tally_network_of(c).slow;
+    TALLY_SCOPED double *times = tally_allocate((size_t)hosts, sizeof *times);
     TALLY_SCOPED double *all = NULL;
-    double fastest = seconds, slowest = seconds;
+    double fastest = (double)INFINITY, slowest = 0;
 
+    if (!times) return TALLY_FAIL(MEMORY, "no memory for %d times", hosts);
     TALLY_TRY(tally_gather_new(c, &seconds, sizeof seconds, &all));
-    for (int r = 0; r < c->size; r++) {
-        fastest = fmin(fastest, all[r]);
-        slowest = fmax(slowest, all[r]);
-        if (c->nodes > 1 && node[r] == host) seconds = fmax(seconds, all[r]);
+    for (int r = 0; r < c->size; r++)
+        times[host_of(c, r)] = fmax(times[host_of(c, r)], all[r]);
+    for (int h = 0; h < hosts; h++) {
+        fastest = fmin(fastest, times[h]);
+        slowest = fmax(slowest, times[h]);
     }
-    if (!(fastest > 0) || sim_fault_rank(c) ||
+    if (!(fastest > 0) || sim_has_fault(c) ||
         !(slow.count || exceeds_noise(run, slowest, fastest)))
         return TALLY_OK;
-    int key = c->topology->sites ? c->topology->sites->node[c->rank] << 12 : 0;
+    const int first = choose_first_host(run, times, hosts), site = site_of(c, c->rank);
+    const int first_rank = c->nodes > 1 ? tally_nodes_rank(c->topology, first, 0) : 0;
+    int key = site == site_of(c, first_rank) ? 0 : (1 + site) << 12;
 
-    if (exceeds_noise(run, seconds, fastest))
-        key += (int)(16 * log2(seconds / fastest));
-    if (slow.count == 1 ? host == slow.first : slow.count && host >= slow.first)
-        key += 1 << 30;
-    TALLY_TRY(tally_comm_split(c, 0, host ? 1 + key : 0, &run->comm));
+    if (exceeds_noise(run, times[host], fastest))
+        key += (int)(16 * log2(times[host] / fastest));
+    if (has_slow_link(slow, host)) key += 1 << 30;
+    TALLY_TRY(tally_comm_split(c, 0, host == first ? 0 : 1 + key, &run->comm));
     return tally_comm_explore(run->comm);
 }

@@ -9,8 +9,8 @@
 tally_status auto_compare_speeds(const tally_run *run, const double *times,
                                  late_steps late, auto_speeds *result);
 
-/* If the hosts differ, run->comm <- a new communicator that has those to keep first: rank 0's, then site
- * by site the fastest, and last those with slow links.  seconds: of this rank's step.  Collective. */
+/* If the hosts differ, run->comm <- a new communicator that has the fastest first, site by
+ * site, and last those with slow links.  seconds: of this rank's step.  Collective. */
 tally_status auto_sort_hosts(tally_run *run, double seconds);
 
 #endif

@@ -16,12 +16,16 @@ typedef struct disks {
     int *of_rank;               /* owned */
     int *second; /* owned: for each disk, the one with the second copy of its files */
     int count;
+    int of_first_host;     /* the disk of the job's rank 0 */
     bool may_lose_private; /* the ranks' private files get no copies during training */
 } disks;
 
 /* Close it after a failure too.  Collective over the ranks of the folder. */
 tally_status disks_open(disks *d, const tally_folder *folder);
 void disks_close(disks *d);
+
+/* Numbers the disks by c, which has the same ranks in another order.  Collective. */
+tally_status disks_reorder(disks *d, tally_comm *c);
 
 /* second[i] <- the choice of disk i, if only the first `count` disks take part.  Local. */
 tally_status disks_choose_second(const disks *d, int count, int *second);

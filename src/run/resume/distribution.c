@@ -41,7 +41,11 @@ typedef struct distribution {
 
 static bool keeps_records(const distribution *r, int disk)
 {
-    return disk == 0 || (r->goal != DISTRIBUTE_FOR_LOADING && disk == r->d->second[0]);
+    const int second = r->goal == DISTRIBUTE_WHOLE_FOLDER && r->d->of_first_host
+                           ? r->d->of_first_host
+                           : r->d->second[0];
+
+    return disk == 0 || (r->goal != DISTRIBUTE_FOR_LOADING && disk == second);
 }
 
 static const char *folder_of(const distribution *r, bool best, char name[64])

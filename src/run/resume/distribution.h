@@ -11,7 +11,7 @@ typedef enum distribution_goal {
      * fetches the other files. */
     DISTRIBUTE_FOR_LOADING,
     DISTRIBUTE_SECOND_COPIES, /* each file, and the records, are on two disks at least */
-    DISTRIBUTE_WHOLE_FOLDER   /* two disks get all of the run folder */
+    DISTRIBUTE_WHOLE_FOLDER /* two disks, one of them the first host's, get all of it */
 } distribution_goal;
 
 /* s: the search that has chosen the checkpoint.  records_source: on disk 0, the disk that has the

@@ -58,8 +58,10 @@ assert auto(4, SLOW)["ranks"] == 1
 assert auto(4, f"{SLOW},node=2")["ranks"] == 2
 assert auto(4, f"{FAST},site=2,beta_site=8e-6")["auto"]["hosts"] == 2
 
-# A slow host beside the server cannot replace the fast ones, although these wait for the link.
-assert auto(4, "speeds=1x30x30x30,alpha=1e-4", "--model.hidden 64 --batch-size 1 --epochs 2", 1e7)["ranks"] == 4
+# A slow first host stays idle like any other.
+first, last = (train(4, f"speeds={speeds},alpha=1e-4", "--model.hidden 64 --batch-size 1 --epochs 2 --strategy auto", 1e7)
+               for speeds in ("1x30x30x30", "30x30x30x1"))
+assert first["final_model_xxh3"] == last["final_model_xxh3"] and first["auto"]["idle_ranks"] > 0, first["said"]
 
 # Given values stay, and so do the samples of given steps.
 options = auto(4, FAST, "--optimizer adamw --batch-size 5 --epochs 3")["options"]

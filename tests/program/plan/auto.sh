@@ -76,11 +76,11 @@ chooses 'sparseloco.* --balance true$' $what $slow,speeds=1x1x4 --trainer.flops 
 for option in --balance "--balance false" "--batch-shares 1x1x4"; do
     chooses "$exact" $what $fast,speeds=1x1x4 $option
 done
-single="$what $fast,speeds=1x1x8 --batch-size 1 --trainer.flops 2e7" # a batch that cannot be divided
+single="$what $fast,speeds=8x1x1 --batch-size 1 --trainer.flops 2e7" # a batch that cannot be divided
 chooses "$exact" $single --trainer lockstep
 chooses '^--trainer server' $single
 derived="--data digits --model mlp:hidden=64 --threads 1 --trainer.flops 2e7 --steps 120 --accumulate 1"
-chooses '^--trainer server' $derived $fast,speeds=1x1x8 --batch-size 1
+chooses '^--trainer server' $derived $fast,speeds=8x1x1 --batch-size 1
 chooses '^--strategy allreduce --balance true$' $derived $fast,speeds=1x1x4
 chooses 'sparseloco' $derived $slow --lr 0.015
 for job in "$single" "$what $fast,speeds=1x1x4"; do

@@ -101,16 +101,9 @@ holds "auto['idle_ranks'] > 0 and seconds > 1.15 * $first"
 train "${late[@]}" --attack straggler:ranks=1-4,factor=2
 holds "seconds < 1.1 * $first"
 
-# Rank 0 stays even if it is slow, and then only serves.
-wide=(--data "synthetic:features=100,classes=5,train=20000" --model mlp:hidden=128x64 --epochs 8 --precision float
-    --strategy async --consistency "local_sgd:form=predicted,every=64")
-train "${wide[@]}" --comm sim:ranks=8,speeds=1x1x1x1x0.1x0.1x0.1x0.1
-first=$(seconds)
-train "${wide[@]}" --comm sim:ranks=8,speeds=0.1x0.1x0.1x0.1x1x1x1x1
-holds "seconds < 1.8 * $first and min(w['rank'] for w in workers) > 3"
-
 # Balancing does not shorten the update and the compression on a slow host, so it is no gain for a small model.
-train "${wide[@]::4}" --epochs 4 --precision float --strategy auto --comm sim:ranks=8,speeds=0.1x1x1x1x1x1x1x1
+train --data synthetic:features=100,classes=5,train=20000 --model mlp:hidden=128x64 --epochs 4 --precision float \
+    --strategy auto --comm sim:ranks=8,speeds=0.1x1x1x1x1x1x1x1
 holds "'--balance' not in auto['flags'] and seconds < 2 * auto['expected_seconds']"
 train --data digits --model mlp:hidden=64x64 --optimizer muon --epochs 2 --precision float --trainer.flops 1e8 \
     --strategy auto --batch-shares 1x8x8x8 --comm sim:ranks=4,speeds=0.1x1x1x1

@@ -64,6 +64,11 @@ static const sim *options_of(const tally_comm *c)
     return c->ops->about.options == sim_options ? c->options : &none;
 }
 
+bool sim_has_fault(const tally_comm *c)
+{
+    return options_of(c)->fault != NULL;
+}
+
 int sim_fault_rank(const tally_comm *c)
 {
     return (int)options_of(c)->fault_rank;

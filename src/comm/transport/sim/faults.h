@@ -24,6 +24,8 @@ typedef struct sim_fault {
 /* Returns TALLY_OPTION. */
 tally_status sim_fault_parse(const sim *options, sim_fault *fault);
 
+bool sim_has_fault(const tally_comm *c);
+
 /* The rank of the whole job that has the fault; 0 if there is none, or c is not simulated. */
 int sim_fault_rank(const tally_comm *c);
 
