@@ -50,8 +50,8 @@ wait $job
 grep -q final_weights "$work/out" && fail "the run was over before it was killed"
 same "whole and killed" "$whole" "$(hash_of 3 train --resume "$work/killed" --quiet --json)"
 
-# An ordinary net's weights: eval's score, and a gradient goes on from them.
-done=$(ranks 2 train $few --trainer admm:iterations=60 --out "$work/net" 2>"$work/err" | tail -n 1)
+# An ordinary net's weights: eval's score, and a gradient goes on from them.  The recipe's model leaves it nothing to gain.
+done=$(ranks 2 train $few --trainer admm:iterations=60,init=mirrored,refit=false --out "$work/net" 2>"$work/err" | tail -n 1)
 accuracy=$(echo "$done" | field test_accuracy)
 same "eval and train" "$accuracy" "$("$TALLY" eval --checkpoint "$work/net" --json 2>"$work/err" | field accuracy)"
 onward="train --model mlp:hidden=24x24x24 --rule adam --epochs 3 --threads 1 --quiet --json --start $work/net"

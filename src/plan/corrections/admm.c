@@ -14,17 +14,18 @@
 static const struct key {
     const char *name, *for_classes, *for_regression, *for_graphs;
 } keys[] = {
-    {"trainer.precondition", "true",     "true",     NULL  },
-    {"trainer.init",         "mirrored", "mirrored", NULL  },
-    {"trainer.grow",         "none",     "none",     NULL  },
-    {"trainer.refresh",      "10",       "10",       NULL  },
-    {"trainer.nu",           "0.01",     "0.01",     "0.03"},
-    {"trainer.rho",          "0.042",    "0.042",    "0.15"},
-    {"trainer.mu",           "0.01",     "0.01",     "0.01"},
-    {"trainer.input_norm",   "1.5",      "4",        "1.7" },
-    {"trainer.first",        "0.3",      "0.5",      "0.01"},
-    {"trainer.iterations",   "40",       "100",      NULL  },
-    {"trainer.every",        NULL,       NULL,       "50"  },
+    {"trainer.precondition", "true",  "true",  NULL  },
+    {"trainer.init",         "ridge", "ridge", NULL  },
+    {"trainer.refit",        "true",  "true",  NULL  },
+    {"trainer.grow",         "none",  "none",  NULL  },
+    {"trainer.refresh",      "10",    "10",    NULL  },
+    {"trainer.nu",           "0.01",  "0.01",  "0.03"},
+    {"trainer.rho",          "0.042", "0.042", "0.15"},
+    {"trainer.mu",           "0.01",  "0.01",  "0.01"},
+    {"trainer.input_norm",   "1.5",   "4",     "1.7" },
+    {"trainer.first",        "0.3",   "0.5",   "0.01"},
+    {"trainer.iterations",   "40",    "100",   NULL  },
+    {"trainer.every",        NULL,    NULL,    "50"  },
 };
 
 static const char *value_of(const recipe *r, const struct key *key)

@@ -165,18 +165,15 @@ static bool has_gradients(const tally_run *run)
     return true;
 }
 
-/* On MNIST, pdADMM is no more accurate with 60,000 images than with 5,000. */
+/* With 20,000 images of MNIST, pdADMM is less accurate than backpropagation with 5,000. */
 static void check_pdadmm(const tally_run *run)
 {
     enum { MANY_ROWS = 5000 };
 
     if (!has(run, "parallel_admm") || run->source.train_count <= MANY_ROWS ||
-        !has_gradients(run))
+        has(run, "tabular") || !has_gradients(run))
         return;
-    warn(run,
-         has(run, "tabular") && run->source.classes > 1
-             ? "pdADMM learns the rare classes of a large table poorly"
-             : "pdADMM gains little from more than a few thousand samples",
+    warn(run, "pdADMM gains little from more than a few thousand samples",
          "use --strategy layerwise, which learns more from many samples");
 }
 

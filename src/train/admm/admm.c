@@ -6,6 +6,7 @@
  *         iterate    admm/pdadmm.c, admm/dladmm.c, admm/mdlam.c or admm/altmin.c
  *         report     Lagrangian, objective, primal residual: the same on every rank;
  *                    one iteration late, except where the run looks at the weights
+ *     refit          the last layer, on the forward pass, of a model that is evaluated or saved
  *
  * One step of the run is one iteration over all training rows; an epoch, after which
  * the run evaluates and saves, is `every` of them.  The ranks form a pipeline of
@@ -64,14 +65,17 @@ static const tally_option options[] = {
                  "standard deviation of the initial W of layer 1; 0: use deviation; "
                  "default 0.01, for the other methods 0"),
     TALLY_OPTION(
-        CHOICE, admm_options, init, "normal", "normal|mirrored",
-        "mirrored: orthogonal blocks with both signs, so that the network starts as a linear map; deviation then scales the last layer"),
+        CHOICE, admm_options, init, "normal", "normal|mirrored|ridge",
+        "mirrored: orthogonal blocks with both signs, so that the network starts as a linear map; deviation then scales the last layer; ridge: the first units then carry a ridge regression"),
     TALLY_OPTION(
         REAL, admm_options, input_norm, "0", "[0, inf)",
         "pdadmm: mu and first apply as if the samples were centered and scaled to this RMS norm; 0: as they are"),
     TALLY_OPTION(
         FLAG, admm_options, precondition, "false", NULL,
         "pdadmm: precondition the step of W by the inverse covariance of the layer's inputs"),
+    TALLY_OPTION(
+        FLAG, admm_options, refit, "false", NULL,
+        "fit the last layer to the forward pass before evaluating or saving the model"),
     TALLY_OPTION(
         CHOICE, admm_options, step, "exact", "exact|double",
         "step size: from the curvature along the gradient, or by backtracking"),
@@ -183,6 +187,7 @@ static tally_status open_solver(admm_driver *l, tally_run *run)
     int32_t *label = tally_arena_allocate(&a->arena, share.count, sizeof *label);
     if (!label) return TALLY_FAIL(MEMORY, "no memory for %zu labels", share.count);
     TALLY_TRY(admm_open(a, shapes, count, share.count, label));
+    TALLY_TRY(admm_open_refit(a));
     return admm_fetch_samples(a, share, label);
 }
 
@@ -191,7 +196,14 @@ static tally_status share_weights(tally_run *run)
     return admm_share_weights(&((admm_driver *)run->held)->a);
 }
 
-/* The methods fit the last layer to their own variables and not to a forward pass, so its outputs need a
+static tally_status refit(tally_run *run)
+{
+    admm_driver *l = run->held;
+
+    return admm_refit_last_layer(&l->a, &l->model.evaluator);
+}
+
+/* The iterations fit the last layer to their own variables and not to a forward pass, so its outputs need a
  * calibration even on the training samples. */
 static tally_status open_model(admm_driver *l, tally_run *run)
 {
@@ -203,7 +215,8 @@ static tally_status open_model(admm_driver *l, tally_run *run)
     l->model = (stage_model){
         .evaluator = {.comm = a->comm, .net = a->net, .sampler = a->sampler, .w = a->w},
         .run = run,
-        .share = share_weights
+        .share = share_weights,
+        .refit = admm_refits(a) ? refit : NULL
     };
     l->model.evaluator.layout =
         (stage_layout){a->groups, a->comm->size / a->groups, l->first_layer,

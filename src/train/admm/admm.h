@@ -19,6 +19,7 @@
 #include "comm/nodes.h"
 #include "train/admm/loops.h"
 #include "train/common/cost.h"
+#include "train/common/stages/evaluate.h"
 #include "train/common/stages/quantizer.h"
 #include "train/other/pipeline/message.h"
 
@@ -38,7 +39,7 @@ typedef enum admm_quantize {
     ADMM_CHANGE
 } admm_quantize;
 
-typedef enum admm_init { ADMM_NORMAL, ADMM_MIRRORED } admm_init;
+typedef enum admm_init { ADMM_NORMAL, ADMM_MIRRORED, ADMM_RIDGE } admm_init;
 
 /* The options of the trainer: src/train/admm/admm.c documents each.  nu, rho, mu,
  * deviation and first are NAN until set: the method has its own. */
@@ -51,7 +52,7 @@ typedef struct admm_options {
     double low, high;
     double eps, eps_least;
     uint64_t refresh, every, groups;
-    bool check, precondition;
+    bool check, precondition, refit;
     double flops, nap_flops;
 } admm_options;
 
@@ -111,6 +112,7 @@ typedef struct admm_layers {
 } admm_layers;
 
 typedef struct admm admm;
+typedef struct admm_refit admm_refit;
 
 /* What a method takes where the user says nothing. */
 typedef struct admm_defaults {
@@ -203,6 +205,8 @@ struct admm {
     double *column;         /* room of the last z, and of sums over the team */
     tally_real *centered;   /* workspaces of preconditioner.c */
     double *factor;
+    bool has_input_preconditioner; /* that of layer 1, whose inputs never change */
+    admm_refit *refit;             /* workspace of refit.c; NULL on all ranks but one */
     uint64_t iteration;
     /* check: the layer before its step, and how large the terms of the sum were. */
     double before, size;
@@ -348,6 +352,11 @@ size_t admm_stage_at(const admm_growth *plan, uint64_t step);
  * the last layer again, and the last stage makes it the first rows of the identity. */
 tally_status admm_start_weights(admm *a, uint64_t seed, size_t stage, bool last_stage);
 
+/* ---- ridge_start.c ---- */
+
+/* Replaces the first units of the hidden layers, which have been drawn mirrored.  Collective over the team. */
+tally_status admm_start_from_ridge(admm *a);
+
 /* ---- stage.c: the variables of layers that begin to train ---- */
 
 /* f(z) of the layer. */
@@ -382,12 +391,12 @@ tally_status admm_sum_values(admm *a, tally_real *v, size_t count);
 
 /* ---- preconditioner.c ---- */
 
+enum { ADMM_MAX_INVERTED_INPUTS = 2048 };
+
 /* The values in H; 0 if such a layer has none. */
 static inline size_t admm_preconditioner_size(const admm_options *o, size_t inputs)
 {
-    enum { MAX_INPUTS = 2048 };
-
-    return o->precondition && inputs <= MAX_INPUTS ? inputs * inputs : 0;
+    return o->precondition && inputs <= ADMM_MAX_INVERTED_INPUTS ? inputs * inputs : 0;
 }
 
 void admm_open_preconditioners(admm *a);
@@ -519,6 +528,17 @@ double admm_risk(const admm *a, const admm_layer *l);
 
 /* Y of a row: the one-hot label, or with one output the regression target. */
 double admm_label(const admm *a, const admm_layer *l, size_t row_index, size_t column);
+
+/* ---- refit.c: the last layer of the model that a run evaluates and saves ---- */
+
+/* Whether refit is set, and the layer is narrow enough. */
+bool admm_refits(const admm *a);
+
+/* After admm_open: a->refit <- the workspace, on the rank that fits.  Local. */
+tally_status admm_open_refit(admm *a);
+
+/* All ranks must have all weights, and then get the same last layer.  Collective. */
+tally_status admm_refit_last_layer(admm *a, stage_evaluator *e);
 
 /* ---- check.c: with check=true; else each does nothing ---- */
 

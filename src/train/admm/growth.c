@@ -104,7 +104,7 @@ static tally_status draw(const admm *a, uint64_t seed, const admm_layer *l,
 
     if (o->deviation <= 0 && stage == 0) return TALLY_OK;
     if (o->deviation <= 0) deviation = 0.1;
-    if (o->init == ADMM_MIRRORED)
+    if (o->init != ADMM_NORMAL)
         return draw_mirrored(a, seed, stage * tensors + tensor, l, deviation);
     tally_init_normal(seed, stage * tensors + tensor, deviation, l->in * l->out, l->w);
     tally_init_normal(seed, stage * tensors + tensor + 1,
@@ -125,6 +125,7 @@ tally_status admm_start_weights(admm *a, uint64_t seed, size_t stage, bool last_
         set_identity(last);
     else
         TALLY_TRY(draw(a, seed, last, stage));
-    if (stage == 0 && a->input_mean && a->o->deviation > 0) fold_input_scaling(a);
-    return TALLY_OK;
+    if (stage > 0 || a->o->deviation <= 0) return TALLY_OK;
+    if (a->input_mean) fold_input_scaling(a);
+    return a->o->init == ADMM_RIDGE ? admm_start_from_ridge(a) : TALLY_OK;
 }

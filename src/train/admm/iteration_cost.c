@@ -72,7 +72,8 @@ static tally_transfer preconditioner_sums(const layout *l, size_t layer)
 
     if (size) t = tally_transfer_add(t, l->sum(&l->team, size * sizeof(tally_real), 1));
     return tally_transfer_scale(
-        t, fmax(layer ? 1 / (double)l->o->refresh : 0, stage_frequency(l)));
+        t, layer ? fmax(1 / (double)l->o->refresh, stage_frequency(l))
+                 : 1 / (double)l->growth.begins[l->growth.stages]);
 }
 
 /* A stage trains the first depth - 1 layers and the last one. */

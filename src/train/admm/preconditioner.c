@@ -172,6 +172,7 @@ static void invert(const admm *a, const admm_layer *l)
 
 tally_status admm_update_preconditioner(admm *a, const admm_layer *l)
 {
+    if (l->index == 1) a->has_input_preconditioner = true;
     TALLY_TRY(compute_mean(a, l));
     if (!l->inverse) return TALLY_OK;
     TALLY_TRY(compute_covariance(a, l));

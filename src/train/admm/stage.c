@@ -229,6 +229,7 @@ tally_status admm_begin(admm *a, size_t kept, admm_output output)
         if (remote_above(a, i)) TALLY_TRY(pass_first_q(a, i, kept));
     }
     for (size_t i = a->first; a->o->precondition && i < a->end; i++)
-        TALLY_TRY(admm_update_preconditioner(a, a->chain[i]));
+        if (i > 0 || !a->has_input_preconditioner)
+            TALLY_TRY(admm_update_preconditioner(a, a->chain[i]));
     return copy_p_down(a, kept);
 }

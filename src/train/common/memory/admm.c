@@ -16,6 +16,7 @@ static tally_status count_group(admm a, const admm_shape *shapes, size_t count,
     a.counted = bytes;
     tally_status status = admm_open(&a, shapes, count, samples, NULL);
 
+    if (!status) status = admm_open_refit(&a);
     admm_close(&a);
     tally_state_close(&state);
     return status;
@@ -31,6 +32,7 @@ tally_status admm_memory_plan(const trainer_memory_job *job, const void *options
     admm a = {.o = o,
               .comm = &(tally_comm){.size = job->ranks},
               .method = admm_method_of(o),
+              .total = (size_t)job->samples,
               .between_hosts = !job->shares_memory};
     double all = 0;
 

@@ -196,6 +196,23 @@ tally_status stage_read_outputs(stage_evaluator *e, tally_split split,
     return run_pass(e, &p);
 }
 
+tally_status stage_read_last_inputs(stage_evaluator *e, uint64_t max_rows,
+                                    stage_output_reader *read, void *context)
+{
+    const pass p = {TALLY_TRAIN,
+                    max_rows,
+                    read,
+                    context,
+                    .stages = 1,
+                    .replicas = 1,
+                    .begin = dense_layer(e, 0),
+                    .end = stage_last_layer(e)};
+
+    if (!e->x) TALLY_TRY(tally_agree(e->comm, allocate(e)));
+    if (tally_nodes_position(e->layout.rank_order, e->comm->rank) > 0) return TALLY_OK;
+    return run_pass(e, &p);
+}
+
 typedef struct own_score {
     const stage_evaluator *e;
     tally_score sum;

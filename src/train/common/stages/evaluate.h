@@ -60,6 +60,11 @@ tally_status stage_read_outputs(stage_evaluator *e, tally_split split,
                                 uint64_t max_rows, stage_output_reader *read,
                                 void *context);
 
+/* The inputs of the last layer for at most max_rows training samples reach `read` on the first rank, which
+ * must have all weights.  Collective. */
+tally_status stage_read_last_inputs(stage_evaluator *e, uint64_t max_rows,
+                                    stage_output_reader *read, void *context);
+
 void stage_evaluator_close(stage_evaluator *e);
 
 #endif

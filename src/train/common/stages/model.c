@@ -1,8 +1,8 @@
 /* model.c — shares the stages' layers and calibrates the last one, only when the run looks at them.
  *
- * The factor is fitted on the held-out samples, or else on training samples.  It multiplies W and b of the
+ * A trainer may first fit that layer anew.  The factor is fitted on the held-out samples, or else on training samples.  It multiplies W and b of the
  * last layer in the run's weights, so a saved model is an ordinary network.  Training continues from a copy
- * of the unscaled layer, so no evaluation or checkpoint changes its bits. */
+ * of the layer as trained, so no evaluation or checkpoint changes its bits. */
 
 #include "train/common/stages/model.h"
 
@@ -12,14 +12,18 @@
 
 #include <string.h>
 
+static bool gives_probabilities(const stage_model *m)
+{
+    return tally_provides(&tally_net_loss(&m->run->net)->ops->about, NULL,
+                          "log_likelihood");
+}
+
 tally_status stage_model_open_calibration(stage_model *m, size_t slot)
 {
     tally_run *run = m->run;
     const tally_span last = stage_last_layer(&m->evaluator)->span;
 
-    if (!last.count ||
-        !tally_provides(&tally_net_loss(&run->net)->ops->about, NULL, "log_likelihood"))
-        return TALLY_OK;
+    if (!last.count || !(m->refit || gives_probabilities(m))) return TALLY_OK;
     TALLY_TRY(tally_state_resize(&run->trainer_state, slot, last.count + 1));
     m->unscaled = run->trainer_state.at[slot];
     m->last = run->w + last.first;
@@ -44,10 +48,12 @@ static tally_real unscale(stage_model *m)
     return factor;
 }
 
+/* The first call after an update copies the layer as trained. */
 static void scale(stage_model *m, tally_real factor)
 {
     if (!m->last || factor <= 0) return;
-    memcpy(m->unscaled, m->last, m->count * sizeof *m->last);
+    if (m->unscaled[m->count] <= 0)
+        memcpy(m->unscaled, m->last, m->count * sizeof *m->last);
     m->unscaled[m->count] = factor;
     for (size_t i = 0; i < m->count; i++)
         m->last[i] *= factor;
@@ -86,6 +92,12 @@ static tally_status calibrate(stage_model *m)
 
     if (!m->is_uncalibrated) return TALLY_OK;
     m->is_uncalibrated = false;
+    if (m->refit) {
+        TALLY_TRY(share(m));
+        scale(m, 1);
+        TALLY_TRY(m->refit(m->run));
+    }
+    if (!gives_probabilities(m)) return TALLY_OK;
     TALLY_TRY(prepare_pass(m, split, CALIBRATION_ROWS));
     TALLY_TRY(calibration_fit(&m->sums, &m->evaluator, split, &factor));
     scale(m, factor);

@@ -6,13 +6,15 @@
 #include "train/common/stages/evaluate.h"
 
 typedef struct stage_model {
-    /* The trainer sets these, and zeroes the rest.  `share` copies each stage's layers to all ranks. */
+    /* The trainer sets these, and zeroes the rest.  `share` copies each stage's layers to all ranks.
+     * `refit` is optional: it follows `share`, and replaces the last layer on all ranks. */
     stage_evaluator evaluator;
     tally_run *run;
     tally_status (*share)(tally_run *run);
+    tally_status (*refit)(tally_run *run);
 
     tally_real
-        *last; /* the last layer in the run's weights; NULL: it is not calibrated */
+        *last; /* the last layer in the run's weights; NULL: it stays as trained */
     tally_real *
         unscaled; /* borrowed state: its `count` values as trained, and then its factor or 0 */
     size_t count;
@@ -20,7 +22,7 @@ typedef struct stage_model {
     bool is_unshared, is_uncalibrated;
 } stage_model;
 
-/* Calibrates the model if it gives probabilities.  slot: of the trainer's state, shared and of its own
+/* Calibrates the model if it gives probabilities, after `refit`.  slot: of the trainer's state, shared and of its own
  * length.  Local. */
 tally_status stage_model_open_calibration(stage_model *m, size_t slot);
 void stage_model_close(stage_model *m);
