@@ -5,6 +5,7 @@
 
 export CLUSTER=${CLUSTER:-e$$} CLUSTER_OWNER=$$ CLUSTER_SSH=yes
 export OMPI_MCA_mpi_yield_when_idle=1
+unset TALLY_EQUAL_HOSTS # these tests also cover the measurement of the hosts
 run=$work/disk/run
 hosts=/tmp/cluster-$CLUSTER/hosts
 

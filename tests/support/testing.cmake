@@ -126,7 +126,7 @@ function(tally_check name)
   # hwloc's plug-ins look for GPUs and displays, which takes a fifth of a short job's time under mpirun.
   # Endless and slow simulated runs without --output must leave no folders behind.
   set(environment TALLY_LONG_RUN_SECONDS=1e18 OPENBLAS_NUM_THREADS=1 HWLOC_PLUGINS_PATH=${PROJECT_BINARY_DIR}/no-plugins
-    TALLY_TEST_QUICK_PYTHON=1 TALLY_TEST_USES=${declared})
+    TALLY_EQUAL_HOSTS=1 TALLY_TEST_QUICK_PYTHON=1 TALLY_TEST_USES=${declared})
   if(NOT arg_USES)
     list(APPEND environment PYTHONPATH=${tests_dir}/support/no-references)
   endif()
