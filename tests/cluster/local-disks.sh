@@ -78,12 +78,14 @@ strategy() {
     list_files | sed 's/[0-9]\+/N/g' | sort -u
 }
 
-compare strategy allreduce "2 1" "--strategy allreduce"
 compare strategy vote "2 1" "--strategy vote"
 compare strategy async "2 1" "--strategy async"
 compare strategy servers "2 1 1" "--trainer server:servers=2"
 compare strategy pdadmm "2 1" "--strategy pdadmm"
-compare strategy auto "2 1" "--strategy auto"
+if is_full; then # the histories below use all-reduce too
+    compare strategy allreduce "2 1" "--strategy allreduce"
+    compare strategy auto "2 1" "--strategy auto"
+fi
 
 # ---- jobs that run to their end, with the same ranks and kernels in both kinds ----
 

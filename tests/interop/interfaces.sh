@@ -8,5 +8,8 @@ use_pytorch_2
 use_package
 
 cd "$work" || exit 1
-"$python" -B "$root/tests/api/interfaces/table.py" || fail "see the table"
+# The short form has all strategies, and a compressor of each kind.
+rows=(strategy= exchange= compression={bf16,sign,qsgd,topk,threshold})
+! is_full || rows=()
+"$python" -B "$root/tests/api/interfaces/table.py" "${rows[@]}" || fail "see the table"
 finish

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Every codec, exchange, rule and strategy learns as it comes: ten epochs of digits, nothing set but its name.
 # Optimizers and strategies, whose default learning rates are meant for the default model, train that one.
+# Four slow ones do so only in the long form.
 . "$(dirname "$0")/lib.sh"
 
 # learns OPTIONS...: 85 % of the test rows, or $least.
@@ -19,6 +20,7 @@ for exchange in $(members exchange); do learns --comm self --exchange "$exchange
 for rule in $(members rule); do
     case $rule in
     bfgs | sr1) learns --comm self --rule "$rule" --model softmax ;; # for few weights
+    lbfgs) learns --comm self --rule "$rule" --model $narrow ;;
     muon) learns --comm self --rule "$rule" --model mlp:hidden=64 ;; # its products take long
     lars) learns --comm self --rule "$rule" --reproducible ;; # the last bits move it by several points
     *) learns --comm self --rule "$rule" ;;
@@ -45,5 +47,9 @@ loss() {
 alone=$(loss self) four=$(loss sim:ranks=4)
 awk -v a="$alone" -v b="$four" 'BEGIN { exit !(a > 0 && b / a > 0.999 && b / a < 1.001) }' ||
     fail "lbfgs ends at $alone on one rank and at $four on four"
-for strategy in $(members strategy); do learns --comm sim:ranks=2 --strategy "$strategy"; done
+for strategy in $(members strategy); do
+    model=()
+    is_full || [[ ! $strategy =~ ^(dladmm|mdlam|altmin)$ ]] || model=(--model "$narrow")
+    learns --comm sim:ranks=2 --strategy "$strategy" "${model[@]}"
+done
 finish

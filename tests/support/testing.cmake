@@ -192,7 +192,7 @@ endfunction()
 
 # tally_test(rule optim/optimizer/sgd.c ... [TIER ci] [IN steps...] [SECONDS s]): the Criterion program test_rule,
 # run by ctest as `rule`, by default in the tier quick, and under the sanitizers.  SLOW SUITE: that suite runs as
-# rule_SUITE in the tier ci instead.  IN sanitize:all leaves the sanitizers to the tier all.
+# rule_SUITE in the tier ci instead, and under the sanitizers in the tier all.  IN sanitize:all leaves the sanitizers to the tier all.
 function(tally_test name)
   cmake_parse_arguments(PARSE_ARGV 1 arg "" "TIER;SECONDS;SLOW" "IN")
   if(NOT arg_TIER)
@@ -203,13 +203,13 @@ function(tally_test name)
   target_link_libraries(test_${name} PRIVATE test_support)
   target_precompile_headers(test_${name} REUSE_FROM test_hooks)
   target_link_options(test_${name} PRIVATE LINKER:--export-dynamic-symbol=mbedtls_x509_crt_parse_file) # hooks.c
-  if(NOT sanitize:all IN_LIST arg_IN)
-    list(PREPEND arg_IN sanitize)
-  endif()
   set(rest)
   if(arg_SLOW)
     set(rest FILTER "!(${arg_SLOW}/*)")
-    tally_unit_run(${name}_${arg_SLOW} test_${name} FILTER "${arg_SLOW}/*" TIER ci IN ${arg_IN} SECONDS 30)
+    tally_unit_run(${name}_${arg_SLOW} test_${name} FILTER "${arg_SLOW}/*" TIER ci IN sanitize:all ${arg_IN} SECONDS 30)
+  endif()
+  if(NOT sanitize:all IN_LIST arg_IN)
+    list(PREPEND arg_IN sanitize)
   endif()
   tally_unit_run(${name} test_${name} ${rest} TIER ${arg_TIER} IN ${arg_IN} SECONDS ${arg_SECONDS})
 endfunction()

@@ -394,7 +394,7 @@ Test(conventions, an_outlier_does_not_flatten_its_column)
 }
 
 /* Each line is longer than the first window of the stream. */
-Test(conventions, a_wide_table_has_a_header_and_rows)
+Test(wide, a_table_has_a_header_and_rows, .init = scratch_open, .fini = scratch_close)
 {
     enum { COLUMNS = 50000, BYTES = 4 << 20 };
 

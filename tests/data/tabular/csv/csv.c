@@ -425,7 +425,8 @@ static void write_columns(size_t columns)
     free(text);
 }
 
-Test(csv, the_stated_limit_of_columns_is_exact)
+Test(wide, the_stated_limit_of_columns_is_exact, .init = scratch_open,
+     .fini = scratch_close)
 {
     tally_source s;
 
