@@ -537,7 +537,7 @@ bool admm_refits(const admm *a);
 /* After admm_open: a->refit <- the workspace, on the rank that fits.  Local. */
 tally_status admm_open_refit(admm *a);
 
-/* All ranks must have all weights, and then get the same last layer.  Collective. */
+/* Replaces the last layer on stage_last_rank.  Collective. */
 tally_status admm_refit_last_layer(admm *a, stage_evaluator *e);
 
 /* ---- check.c: with check=true; else each does nothing ---- */

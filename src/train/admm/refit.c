@@ -13,7 +13,6 @@
  * reaches another layer.  One rank solves it on a bounded number of samples, so it takes no sum over ranks. */
 
 #include "base/scalar.h"
-#include "comm/comm.h"
 #include "kernels/gemm/gemm.h"
 #include "kernels/linalg/symmetric.h"
 #include "kernels/vector/arrays.h"
@@ -54,7 +53,7 @@ bool admm_refits(const admm *a)
 
 tally_status admm_open_refit(admm *a)
 {
-    if (!admm_refits(a) || a->group > 0 || a->member > 0) return TALLY_OK;
+    if (!admm_refits(a) || a->group + 1 < a->groups || a->member > 0) return TALLY_OK;
     const admm_layer *l = &a->layers[a->count - 1];
     const size_t rows = max_rows(a), width = l->in + 1;
     const admm_refit f = {
@@ -293,6 +292,5 @@ tally_status admm_refit_last_layer(admm *a, stage_evaluator *e)
     }
     TALLY_TRY(stage_read_last_inputs(e, max_rows(a), append_rows, f));
     if (f) fit(f, l);
-    return comm_broadcast(a->comm, tally_nodes_rank_at(a->rank_order, 0), l->w,
-                          (size_t)(l->b + l->out - l->w) * sizeof *l->w);
+    return TALLY_OK;
 }

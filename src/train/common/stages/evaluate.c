@@ -60,6 +60,12 @@ const tally_layer *stage_last_layer(const stage_evaluator *e)
     return &layers[count - 1];
 }
 
+int stage_last_rank(const stage_evaluator *e)
+{
+    return tally_nodes_rank_at(e->layout.rank_order,
+                               first_position(&e->layout, e->layout.stages - 1));
+}
+
 bool stage_evaluation_needs_weights(const stage_evaluator *e, tally_split split,
                                     uint64_t max_rows)
 {
@@ -199,17 +205,26 @@ tally_status stage_read_outputs(stage_evaluator *e, tally_split split,
 tally_status stage_read_last_inputs(stage_evaluator *e, uint64_t max_rows,
                                     stage_output_reader *read, void *context)
 {
-    const pass p = {TALLY_TRAIN,
-                    max_rows,
-                    read,
-                    context,
-                    .stages = 1,
-                    .replicas = 1,
-                    .begin = dense_layer(e, 0),
-                    .end = stage_last_layer(e)};
+    const stage_layout *layout = &e->layout;
+    const int position = tally_nodes_position(layout->rank_order, e->comm->rank);
+    pass p = {TALLY_TRAIN,
+              max_rows,
+              read,
+              context,
+              .stages = 1,
+              .replicas = 1,
+              .begin = dense_layer(e, 0),
+              .end = stage_last_layer(e)};
 
     if (!e->x) TALLY_TRY(tally_agree(e->comm, allocate(e)));
-    if (tally_nodes_position(e->layout.rank_order, e->comm->rank) > 0) return TALLY_OK;
+    if (stage_evaluation_needs_weights(e, TALLY_TRAIN, max_rows))
+        return e->comm->rank == stage_last_rank(e) ? run_pass(e, &p) : TALLY_OK;
+    p.stages = layout->stages;
+    while (p.stage < p.stages && first_position(layout, p.stage) != position)
+        p.stage++;
+    if (p.stage == p.stages) return TALLY_OK;
+    p.begin = dense_layer(e, layout->first[p.stage]);
+    if (p.stage + 1 < p.stages) p.end = dense_layer(e, layout->first[p.stage + 1]);
     return run_pass(e, &p);
 }
 

@@ -41,6 +41,9 @@ typedef struct stage_evaluator {
 
 const tally_layer *stage_last_layer(const stage_evaluator *e);
 
+/* The first rank of the last stage. */
+int stage_last_rank(const stage_evaluator *e);
+
 /* Whether the activations of these samples are more bytes between hosts than the weights for all
  * ranks.  The trainer must then share the weights before stage_evaluate.  Local. */
 bool stage_evaluation_needs_weights(const stage_evaluator *e, tally_split split,
@@ -60,8 +63,8 @@ tally_status stage_read_outputs(stage_evaluator *e, tally_split split,
                                 uint64_t max_rows, stage_output_reader *read,
                                 void *context);
 
-/* The inputs of the last layer for at most max_rows training samples reach `read` on the first rank, which
- * must have all weights.  Collective. */
+/* The inputs of the last layer for at most max_rows training samples reach `read` on stage_last_rank.
+ * The weights must be shared as for stage_evaluate.  Collective. */
 tally_status stage_read_last_inputs(stage_evaluator *e, uint64_t max_rows,
                                     stage_output_reader *read, void *context);
 

@@ -7,6 +7,7 @@
 #include "train/common/stages/model.h"
 
 #include "base/declaration.h"
+#include "comm/comm.h"
 #include "model/net.h"
 #include "train/common/stages/calibration.h"
 
@@ -66,11 +67,11 @@ void stage_model_begin_update(stage_model *m)
     m->is_uncalibrated = m->last != NULL;
 }
 
-/* All ranks need the same unscaled layer, since a checkpoint holds it once. */
+/* All ranks need the same unscaled layer, since a checkpoint holds it once.  After a refit they have it. */
 static tally_status share(stage_model *m)
 {
     if (!m->is_unshared) return TALLY_OK;
-    const tally_real factor = unscale(m);
+    const tally_real factor = m->refit ? 0 : unscale(m);
 
     m->is_unshared = false;
     TALLY_TRY(m->share(m->run));
@@ -84,6 +85,21 @@ static tally_status prepare_pass(stage_model *m, tally_split split, uint64_t max
                                                                           : TALLY_OK;
 }
 
+static tally_status share_last_layer(const stage_model *m)
+{
+    return comm_broadcast(m->run->comm, stage_last_rank(&m->evaluator), m->last,
+                          m->count * sizeof *m->last);
+}
+
+static tally_status refit(stage_model *m)
+{
+    TALLY_TRY(prepare_pass(m, TALLY_TRAIN, UINT64_MAX));
+    if (m->is_unshared) TALLY_TRY(share_last_layer(m));
+    scale(m, 1);
+    TALLY_TRY(m->refit(m->run));
+    return share_last_layer(m);
+}
+
 static tally_status calibrate(stage_model *m)
 {
     const tally_split split =
@@ -92,11 +108,7 @@ static tally_status calibrate(stage_model *m)
 
     if (!m->is_uncalibrated) return TALLY_OK;
     m->is_uncalibrated = false;
-    if (m->refit) {
-        TALLY_TRY(share(m));
-        scale(m, 1);
-        TALLY_TRY(m->refit(m->run));
-    }
+    if (m->refit) TALLY_TRY(refit(m));
     if (!gives_probabilities(m)) return TALLY_OK;
     TALLY_TRY(prepare_pass(m, split, CALIBRATION_ROWS));
     TALLY_TRY(calibration_fit(&m->sums, &m->evaluator, split, &factor));

@@ -7,7 +7,7 @@
 
 typedef struct stage_model {
     /* The trainer sets these, and zeroes the rest.  `share` copies each stage's layers to all ranks.
-     * `refit` is optional: it follows `share`, and replaces the last layer on all ranks. */
+     * `refit` is optional: it replaces the last layer on stage_last_rank. */
     stage_evaluator evaluator;
     tally_run *run;
     tally_status (*share)(tally_run *run);
