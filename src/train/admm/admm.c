@@ -316,6 +316,7 @@ static const char declaration[] =
     "provides calibration full_batch resharding recomputable_state\n"
     "reads loss\n"
     "defines problem seed method\n"
+    "defines start refit\n"
     "if variant=released defines method rho nu\n"
     "if !squared_error !log_likelihood rejects loss: ADMM solves for cross_entropy and mse\n"
     "rejects loss.*: ADMM solves for the plain loss\n"
