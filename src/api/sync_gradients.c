@@ -13,11 +13,9 @@
  * the result. */
 
 #include "api/sync.h"
-#include "base/spec/pairs.h"
-#include "base/text.h"
+#include "parallel/exchange/exchange.h"
 
 #include <math.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -25,10 +23,6 @@ enum { OUTLIER = 8, MAX_STREAK = 8, MEAN_STEPS = 30 };
 
 /* With fewer, the inactive units of a ReLU layer often look like unused rows. */
 enum { MIN_TABLE_ROWS = 32 };
-
-/* The majority of so many voters, times the mean magnitude, is about the gradient over time. */
-static const double UNIT_GAIN_VOTERS = 8;
-static const double GAIN_PER_SIZE = 1.125; /* larger votes cancel more often */
 
 /* Whether outliers have lasted for as long as the mean that they are compared with, or MAX_STREAK steps. */
 static bool has_moved(int *streak, int age, double ratio)
@@ -241,21 +235,6 @@ static double update_means(tally_sync *s, const double *all)
     return moved ? now / usual : 1;
 }
 
-/* Votes with error feedback may stand for earlier gradients, so their scale is a running mean.  The
- * majority of many voters responds more strongly, which must not raise the learning rate of SGD. */
-static double vote_gain(const tally_sync *s)
-{
-    const tally_substring size =
-        tally_spec_value(NULL, s->options->exchange, "feedback");
-    char text[64];
-    double value;
-
-    if (!size.at || !s->passes.count) return 1;
-    snprintf(text, sizeof text, "%.*s", (int)size.length, size.at);
-    return fmax(tally_text_real(text, &value) ? GAIN_PER_SIZE * value : 0, 1) *
-           pow(UNIT_GAIN_VOTERS / s->comm->size, 0.25);
-}
-
 /* The factor that makes the used rows of a table about as large as signs: the sum of the magnitudes
  * over that of the squares.  These are of values around 1, or they might not fit a float. */
 static tally_status like_signs(tally_sync *s, size_t i, double *factor)
@@ -296,7 +275,7 @@ static tally_status factor_of(tally_sync *s, size_t i, const double *all, scalin
         *factor = 0;
     else if (s->returns_signs && c.kind != TALLY_SYNC_SCALED_SIGNS)
         *factor = 1;
-    else if (s->returns_signs)
+    else if (s->returns_signs) /* a vote may stand for earlier gradients */
         *factor =
             c.scale * c.gain * (means && !c.has_moved ? (double)means[i] : all[1]);
     else if (c.kind == TALLY_SYNC_SIGNS)
@@ -310,7 +289,8 @@ static tally_status store_results(tally_sync *s, const double *all,
                                   tally_sync_result kind, double scale)
 {
     const double move = s->passes.count ? update_means(s, all) : 1;
-    const scaling c = {kind, scale, move, vote_gain(s), move < 1 || move > 1};
+    const scaling c = {kind, scale, move, tally_vote_gain(&s->exchange),
+                       move < 1 || move > 1};
 
     for (size_t i = 0; i < s->layout.count; i++) {
         double factor = 0;

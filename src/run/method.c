@@ -108,25 +108,33 @@ static void describe_server(line *l, const tally_config *o, const tally_server *
     append_messages(l, o);
 }
 
+static bool votes_by_hosts(const tally_config *o, int ranks, int hosts)
+{
+    return exchange_wants_two_levels(o->exchange) &&
+           (!hosts || two_level_applies(ranks, hosts));
+}
+
 static void append_voters(line *l, const tally_config *o, int ranks, int hosts)
 {
     const char *feedback = tally_spec_value(NULL, o->exchange, "feedback").at;
     const tally_rule_ops *optimizer =
         (const void *)tally_spec_member(&tally_rule_family, o->rule);
-    const bool by_hosts = exchange_wants_two_levels(o->exchange) &&
-                          (!hosts || two_level_applies(ranks, hosts));
-    const bool has_momentum =
+    const bool proposes =
         (optimizer && optimizer->propose) ||
         tally_substring_is(tally_spec_value(NULL, o->rule, "signs"), "true");
+    const bool has_update =
+        !tally_config_is_default("mix", o->mix) ||
+        (proposes && tally_spec_provides(&tally_rule_family, o->rule, "adam_steps"));
 
-    APPEND(l, "; each %s votes on its %s", by_hosts ? "host" : "rank",
-           !tally_config_is_default("mix", o->mix) ? "update"
-           : has_momentum                          ? "momentum"
-                                                   : "gradient");
+    APPEND(l, "; each %s votes on its %s",
+           votes_by_hosts(o, ranks, hosts) ? "host" : "rank",
+           has_update ? "update"
+           : proposes ? "momentum"
+                      : "gradient");
     if (feedback && strtod(feedback, NULL) > 0) APPEND(l, ", with error feedback");
 }
 
-static void append_vote(line *l, const tally_config *o)
+static void append_vote(line *l, const tally_config *o, int voters)
 {
     const tally_about *about;
     void *keys;
@@ -136,7 +144,7 @@ static void append_vote(line *l, const tally_config *o)
         append_member(l, ", exchange ", o->exchange);
         return;
     }
-    const double dense = tally_vote_bits(keys),
+    const double dense = tally_vote_bits(keys, voters),
                  bits = l->run ? run_vote_bits(l->run, dense) : dense;
 
     if (bits < 1.05)
@@ -167,7 +175,7 @@ static void describe_exchange(line *l, const tally_config *o, int ranks, int hos
     if (o->zero) APPEND(l, ", sharded optimizer state");
     if ((uint64_t)ranks <= o->pipeline || (mixes && mix && !mix->rounds)) return;
     if (exchange && tally_provides(exchange, NULL, "row_votes"))
-        append_vote(l, o);
+        append_vote(l, o, hosts && votes_by_hosts(o, ranks, hosts) ? hosts : ranks);
     else if (exchange && tally_config_is_default("codec", o->codec) &&
              tally_config_is_default("aggregate", o->aggregate))
         APPEND(l, ", %s", exchange->brief);

@@ -17,7 +17,8 @@ enum { BIAS = 7, ROWS = 90, COLUMNS = 100, LENGTH = BIAS + ROWS * COLUMNS };
 
 typedef struct method {
     const char *option, *value, *comm;
-    bool is_flat; /* begin and finish, in place of reduce */
+    bool is_flat;  /* begin and finish, in place of reduce */
+    bool has_ties; /* which give zeros too; else a vote settles them by a coin */
 } method;
 
 typedef struct loop {
@@ -34,6 +35,8 @@ static tally_status open_sync(loop *l)
 {
     TALLY_TRY(tally_sync_new(&l->s));
     TALLY_TRY(tally_sync_set(l->s, l->method->option, l->method->value));
+    if (strcmp(l->method->value, "vote") == 0 && !l->method->has_ties)
+        TALLY_TRY(tally_sync_set(l->s, "exchange.tie", "coin"));
     TALLY_TRY(tally_sync_set(l->s, "bucket", "8"));
     TALLY_TRY(tally_sync_add(l->s, "b", TALLY_BIAS, 1, (size_t[]){BIAS}));
     TALLY_TRY(tally_sync_add(l->s, "w", TALLY_WEIGHT, 2, (size_t[]){ROWS, COLUMNS}));
@@ -85,19 +88,23 @@ static tally_status step(loop *l)
     return exchange(l);
 }
 
-/* The results of masked weights are zero, and nearly all others are not. */
+/* The results of masked weights are zero, and nearly all others are not, or half of them under ties. */
 static tally_status expect_masked(loop *l, int steps)
 {
     for (int k = 0; k < steps; k++) {
-        size_t filled = 0, withheld = 0;
+        size_t filled = 0, withheld = 0, live = 0;
 
         TALLY_TRY(step(l));
         for (size_t i = 0; i < LENGTH; i++) {
             filled += l->is_masked[i] && l->g[i] != 0;
+            live += !l->is_masked[i];
             withheld += !l->is_masked[i] && !is_idle(l, i) && l->g[i] == 0;
         }
-        cr_expect(filled == 0 && withheld < 10, "%s, step %d: %zu filled, %zu withheld",
-                  l->method->value, (int)l->step, filled, withheld);
+        const size_t ties = l->method->has_ties ? live * 55 / 100 : 0;
+
+        cr_expect(filled == 0 && withheld < ties + 10,
+                  "%s, step %d: %zu filled, %zu withheld", l->method->value,
+                  (int)l->step, filled, withheld);
     }
     return TALLY_OK;
 }
@@ -105,13 +112,14 @@ static tally_status expect_masked(loop *l, int steps)
 static void for_each_method(tally_status (*check)(tally_comm *, void *))
 {
     static method methods[] = {
-        {"strategy", "vote", "sim:ranks=2"       },
-        {"strategy", "vote", "sim:ranks=3",        true},
-        {"strategy",          "vote",       "sim:ranks=4,node=2"           },
-        {"exchange",          "vote:feedback=0",       "sim:ranks=2"},
-        {"strategy",          "powersgd",       "sim:ranks=2"                  },
-        {"strategy",          "powersgd",       "sim:ranks=1",true},
-        {"compression",      "sign:block=64",            "sim:ranks=3"                              },
+        {"strategy",            "vote", "sim:ranks=2"            },
+        {"strategy",            "vote", "sim:ranks=2",             .has_ties = true},
+        {"strategy",                     "vote",                  "sim:ranks=3",                 true},
+        {"strategy",                 "vote",                       "sim:ranks=4,node=2"                      },
+        {"exchange", "vote:feedback=0","sim:ranks=2"},
+        {"strategy",        "powersgd",                              "sim:ranks=2"                                                                   },
+        {"strategy",        "powersgd","sim:ranks=1",true},
+        {"compression",        "sign:block=64",                          "sim:ranks=3"                                                                                                                     },
     };
 
     for (size_t k = 0; k < sizeof methods / sizeof *methods; k++)

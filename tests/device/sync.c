@@ -317,7 +317,7 @@ static void replace_zeros(loop *l)
             if (loop_get(l, t, i) == 0) loop_set(l, t, i, 1);
 }
 
-/* Zeros add a bit each way. */
+/* Zeros add a bit each way, and the ties of an even number of voters one on the way back. */
 static tally_status count_bytes(tally_comm *c, void *context)
 {
     const bool has_zeros = *(const bool *)context;
@@ -330,7 +330,7 @@ static tally_status count_bytes(tally_comm *c, void *context)
 
     TALLY_TRY(loop_open(&l, c, &model, mock_open(&record)));
     const double weights = (double)tally_sync_layout(l.sync)->length;
-    const double limit = has_zeros ? 0.4 + 2.0 / 8 : 0.4;
+    const double limit = 0.4 + (has_zeros ? 2.0 / 8 : 0) + (c->size % 2 ? 0 : 1.0 / 8);
 
     loop_fill(&l, 0, 1);
     if (!has_zeros) replace_zeros(&l);

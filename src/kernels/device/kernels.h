@@ -86,7 +86,7 @@ typedef struct store_arguments {
 typedef struct sign_feedback_arguments {
     device_tensors tensors;
     tally_span span;              /* begins at a multiple of 64 */
-    tally_real *residual, *scale; /* e and c */
+    tally_real *residual, *scale; /* e and c; scale NULL: c = 1 */
     /* s < 0 and s != 0.  The mask may be NULL, and without a residual also the bits. */
     uint64_t *bits, *mask;
     tally_real gain, lead, size, limit, growth;

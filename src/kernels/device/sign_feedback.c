@@ -88,14 +88,16 @@ INLINE void vote_on_block(const sign_feedback_arguments *f, size_t first, size_t
     }
     WORDS_UNROLLED
     for (size_t w = 0; w < BLOCK_WORDS; w++)
-        scales[w] = w * WORD < count ? f->scale[word + w] : 0;
+        scales[w] = f->scale && w * WORD < count ? f->scale[word + w] : 1;
     WORDS_UNROLLED
     for (size_t w = 0; w < BLOCK_WORDS; w++) {
         if (w * WORD >= count) continue;
         mark_nonzeros(f, first, count, v, w * WORD);
-        scales[w] = next_scale(f, scales[w],
-                               sum_usable(v, w * WORD) /
-                                   (tally_real)least(count - w * WORD, WORD));
+        const tally_real sum = sum_usable(v, w * WORD);
+
+        if (f->scale)
+            scales[w] = next_scale(f, scales[w],
+                                   sum / (tally_real)least(count - w * WORD, WORD));
     }
     WORDS_UNROLLED
     for (size_t w = 0; w < BLOCK_WORDS; w++) {
@@ -116,7 +118,7 @@ INLINE void vote_on_block(const sign_feedback_arguments *f, size_t first, size_t
         const uint64_t bits = word_bits(negative), mask = word_bits(nonzero);
 
         if (THREAD != 0) continue;
-        f->scale[word + w] = scales[w];
+        if (f->scale) f->scale[word + w] = scales[w];
         f->bits[word + w] = bits;
         if (f->mask) f->mask[word + w] = mask;
     }

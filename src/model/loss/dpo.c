@@ -43,8 +43,8 @@ const tally_loss_ops tally_loss_dpo = {
                 .options_size = sizeof(dpo),
                 .brings =
              "provides pair_loss\n"
-             "if adapter implies adamw.rate=5e-5 signum.rate=5e-5\n"
-             "if pretrained_weights implies adamw.rate=1e-6 signum.rate=1e-6\n"
+             "if adapter implies adamw.rate=5e-5 vote_adamw.rate=5e-5 signum.rate=5e-5\n"
+             "if pretrained_weights implies adamw.rate=1e-6 vote_adamw.rate=1e-6 signum.rate=1e-6\n"
              "needs sequences: the data must be preference pairs, with the keys "
              "chosen and rejected\n"
              "rejects estimator hessian_probe hessian_steps: the loss of a pair has "

@@ -15,14 +15,7 @@
 static const tally_option options[] = {
     TALLY_BETA_OPTIONS,
     TALLY_EPSILON_OPTION,
-    TALLY_OPTION(REAL, tally_two_moments, decay, "0.01", "[0, inf)",
-                 "decoupled weight decay"),
-    {.name = "coupled_decay",
-       .kind = TALLY_REAL,
-       .offset = offsetof(tally_two_moments, l2),
-       .range = "[0, inf)",
-       .help =
-         "L2 penalty that is added to the gradient, as in adam; default: 0, or derived for tables"},
+    TALLY_ADAMW_DECAY_OPTIONS,
     TALLY_NU_OPTION,
     TALLY_EMBEDDING_RATE_OPTION(tally_two_moments),
     TALLY_OUTPUT_RATE_OPTIONS(tally_two_moments),

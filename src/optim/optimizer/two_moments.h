@@ -24,6 +24,16 @@ typedef struct tally_two_moments {
 #define TALLY_EPSILON_OPTION                                                           \
     TALLY_OPTION(REAL, tally_two_moments, epsilon, "1e-8", "(0, inf)",                 \
                  "added to the denominator for numerical stability")
+#define TALLY_ADAMW_DECAY_OPTIONS                                                      \
+    TALLY_OPTION(REAL, tally_two_moments, decay, "0.01", "[0, inf)",                   \
+                 "decoupled weight decay"),                                            \
+    {                                                                                  \
+        .name = "coupled_decay", .kind = TALLY_REAL,                                   \
+        .offset = offsetof(tally_two_moments, l2), .range = "[0, inf)",                \
+        .help =                                                                        \
+            "L2 penalty that is added to the gradient, as in adam; default: 0, or "    \
+            "derived for tables"                                                       \
+    }
 #define TALLY_NU_OPTION                                                                \
     TALLY_OPTION(REAL, tally_two_moments, nu, NULL, "(0, 1]",                          \
                  "weight of the first moment in the update, as in QHAdam; the "        \

@@ -55,11 +55,14 @@ bool tally_vote_is_adapted(const tally_exchange *x);
 bool tally_vote_takes_ballots(const tally_exchange *x);
 sign_feedback_arguments tally_vote_feedback(const tally_exchange *x, uint64_t step);
 
+/* What a verdict stands for over time, in mean magnitudes of a rank's values; 1 without error feedback. */
+double tally_vote_gain(const tally_exchange *x);
+
 /* The first so many coordinates are a table on whose nonzero rows x votes; 0 for other exchanges. */
 size_t tally_vote_row_values(const tally_exchange *x);
 
 /* The bits per coordinate with these options of exchange vote, as the mean of ballot and result. */
-double tally_vote_bits(const void *chosen);
+double tally_vote_bits(const void *chosen, int voters);
 
 void tally_entry_add(tally_entry *e, const tally_entry *more);
 

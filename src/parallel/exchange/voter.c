@@ -4,13 +4,14 @@
  * Two changes make it follow the mean.
  *
  * With levels=2, a host is one voter.  Its ranks sum their vectors, and each casts the ballot on
- * a slice.  Momentum is linear, so their sum is the momentum of the host's gradient.
+ * a slice.  Momentum is linear, so their sum is the momentum of the host's gradient.  Adam's updates
+ * are nearly so, since the ranks' second moments are similar.
  *
  * With error feedback, a vote stands for a fixed amount of the vector v, and the voter keeps the
  * rest in a residual e.  A rare, large value then gets many votes in a row:
  *
- *     c = running mean of |v|, over 64 coordinates and scale_steps()
- *     s = sign(e + v + LEAD v)
+ *     c = running mean of |v|, over 64 coordinates and scale_steps(); 1 for Adam's updates
+ *     s = sign(e + v + lead v)
  *     e <- e + v - size c s
  *
  * Seide et al., 1-Bit Stochastic Gradient Descent, 2014; Karimireddy et al., Error Feedback Fixes
@@ -28,10 +29,25 @@
 #include "kernels/device/device.h"
 
 #include <math.h>
+#include <string.h>
 
 /* The residual delays the votes, which makes the weights overshoot.  A voter therefore anticipates
- * so many steps. */
-static const tally_real LEAD = 4;
+ * `lead` steps.  Its vote then follows the current value at once, and the residual corrects the mean
+ * over about so many steps.  An optimizer after the vote adds its own delay, and needs the longest lead. */
+typedef struct voter_input {
+    const char *name;
+    tally_real lead;
+    bool is_normalized;
+} voter_input;
+
+enum { GRADIENT, MOMENTUM, UPDATE, INPUTS };
+
+static const voter_input inputs[INPUTS] = {
+    [GRADIENT] = {"gradient", 40, false},
+    [MOMENTUM] = {"momentum", 4,  false},
+    [UPDATE] = {"update",   2,  true },
+};
+
 /* The residual is limited to so many votes, which suffice for one isolated gradient. */
 static const tally_real MAX_PENDING_VOTES = 32;
 /* Otherwise one loss spike would make the votes too large for hundreds of steps. */
@@ -48,17 +64,31 @@ static double scale_steps(const voter *v)
     return 15 * sqrt(fmin(fmax(v->levels.peers.size, 4), 256));
 }
 
-/* More voters have smaller batches, whose values have heavier tails, and their majority resolves
- * smaller differences.  The sum of m noisy gradients is about sqrt(m) times as large as one, so the
- * last factor lets the votes of all hosts stand for the same amount.  A larger host then has more
- * influence by voting more consistently, and not by a weight with which it could decide alone. */
-static double vote_size(const voter *v, double feedback)
+/* The sum of m noisy values is about sqrt(m) times as large as one, so `relative` lets the votes of all
+ * hosts stand for the same amount.  A larger host then has more influence by voting more consistently, and
+ * not by a weight with which it could decide alone.
+ *
+ * Votes on a momentum set the length of the steps.  They grow with the voters, whose majority resolves
+ * smaller differences. */
+static double vote_size(const voter *v, double feedback, double ranks)
 {
     const double voters = v->levels.peers.size, mean_ranks = v->x->comm->size / voters;
+    const double relative = sqrt(mean_ranks / ranks);
+    const double growth =
+        v->input == &inputs[MOMENTUM] ? sqrt(sqrt(fmin(voters, MAX_SIZED_VOTERS))) : 1;
 
-    return fmax(feedback * sqrt(sqrt(fmin(voters, MAX_SIZED_VOTERS))) *
-                    sqrt(mean_ranks / v->levels.host.size),
-                MIN_VOTE_SIZE);
+    if (v->input->is_normalized) return feedback * sqrt(mean_ranks);
+    return fmax(feedback * growth * relative, MIN_VOTE_SIZE);
+}
+
+/* If noise dominates their values, the majority of n voters amplifies their mean vote by about
+ * sqrt(2 n / pi).  The sum of a host's ranks amplifies it alike. */
+double voter_gain(const voter *v)
+{
+    const double n = v->x->comm->size, odd = 2 * ceil(n / 2) - 1;
+
+    if (!(v->vote_size > 0)) return 1;
+    return v->common_size / sqrt((2 * odd + 1) / M_PI);
 }
 
 sign_feedback_arguments voter_feedback(const voter *v, uint64_t step)
@@ -66,9 +96,9 @@ sign_feedback_arguments voter_feedback(const voter *v, uint64_t step)
     if (!(v->vote_size > 0)) return (sign_feedback_arguments){0};
     return (sign_feedback_arguments){
         .residual = v->x->state.at[VOTE_RESIDUAL],
-        .scale = v->x->state.at[VOTE_SCALE],
+        .scale = v->input->is_normalized ? NULL : v->x->state.at[VOTE_SCALE],
         .gain = (tally_real)(1 / fmin((double)step + 1, scale_steps(v))),
-        .lead = LEAD,
+        .lead = v->input->lead,
         .size = (tally_real)v->vote_size,
         .limit = MAX_PENDING_VOTES,
         .growth = MAX_SCALE_GROWTH};
@@ -165,7 +195,16 @@ tally_status voter_open_sums(voter *v, size_t number)
 
 /* ---- open and close ---- */
 
-tally_status voter_open(voter *v, tally_exchange *x, bool wants_hosts, double feedback)
+static tally_status find_input(const char *name, const voter_input **input)
+{
+    for (*input = inputs; *input < inputs + INPUTS; ++*input)
+        if (strcmp(name, (*input)->name) == 0) return TALLY_OK;
+    return TALLY_FAIL(
+        OPTION, "exchange vote: input=%s, expected gradient, momentum or update", name);
+}
+
+tally_status voter_open(voter *v, tally_exchange *x, bool wants_hosts, double feedback,
+                        const char *input)
 {
     static const tally_slot verdict_only[] = {
         {"verdict", TALLY_SHARED, TALLY_EACH_BIT},
@@ -175,7 +214,10 @@ tally_status voter_open(voter *v, tally_exchange *x, bool wants_hosts, double fe
     *v = (voter){x};
     TALLY_TRY(two_level_open(&v->levels, x->comm, wants_hosts));
     if (!(feedback > 0)) return tally_state_open(&x->state, verdict_only, x->layout);
-    v->vote_size = vote_size(v, feedback);
+    TALLY_TRY(find_input(input ? input : inputs[MOMENTUM].name, &v->input));
+    v->vote_size = vote_size(v, feedback, v->levels.host.size);
+    v->common_size =
+        vote_size(v, feedback, (double)x->comm->size / v->levels.peers.size);
     TALLY_TRY(tally_state_open(&x->state, x->ops->about.slots, x->layout));
     return tally_state_resize(&x->state, VOTE_SCALE,
                               tally_bits_words(x->layout->length));

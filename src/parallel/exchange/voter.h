@@ -16,16 +16,19 @@ enum { VOTE_VERDICT, VOTE_RESIDUAL, VOTE_SCALE };
 /* A rank's part of its voter. */
 typedef struct voter {
     tally_exchange *x;
-    size_t first;         /* the coordinates before it have no ballot */
-    two_level levels;     /* flat: the rank is a voter by itself */
-    double vote_size;     /* in mean magnitudes; 0: no error feedback */
+    size_t first;       /* the coordinates before it have no ballot */
+    two_level levels;   /* flat: the rank is a voter by itself */
+    double vote_size;   /* 0: no error feedback */
+    double common_size; /* that of a host with the mean number of ranks */
+    const struct voter_input *input;
     shard_transfer *sums; /* of the host, for each bucket; NULL in the flat form */
     shard_inboxes inboxes;
     tally_arena arena;
 } voter;
 
-/* Also opens x->state.  feedback: the exchange's key.  Collective. */
-tally_status voter_open(voter *v, tally_exchange *x, bool wants_hosts, double feedback);
+/* Also opens x->state.  feedback, input: the exchange's keys.  Collective. */
+tally_status voter_open(voter *v, tally_exchange *x, bool wants_hosts, double feedback,
+                        const char *input);
 
 /* The host's sum of bucket k becomes collective `number` + k of the exchange. */
 tally_status voter_open_sums(voter *v, size_t number);
@@ -53,6 +56,9 @@ tally_span voter_slice(const voter *v, size_t k);
 
 /* The state and the constants of the kernel that makes the ballot of a step. */
 sign_feedback_arguments voter_feedback(const voter *v, uint64_t step);
+
+/* See tally_vote_gain. */
+double voter_gain(const voter *v);
 
 /* Runs it on the host, for such a slice.  ballot.mask may be NULL. */
 tally_status voter_pack(const voter *v, tally_span slice, uint64_t step,

@@ -19,9 +19,6 @@ static bool is_sparse(const recipe *r)
 
 batch_correction compression_correct_batch(const recipe *r)
 {
-    if (synchronous_has_vote_feedback(r) && !r->has[CAP_pretrained_weights])
-        return (batch_correction){1, "a vote moves a weight by little in one step",
-                                  MIN_RUN_STEPS, true};
     if (!is_sparse(r)) return (batch_correction){1};
     return (batch_correction){SPARSE_BATCH_SHARE,
                               "sparse messages need more steps to send each weight",
@@ -36,8 +33,8 @@ void compression_choose_block(recipe *r)
             "short blocks separate the scales of rare and frequent tokens or classes");
 }
 
-/* Signs of that scale have more variance than the gradients, which shortens Adam's steps.  As under the
- * vote, the rate of a short run is too high to make up for that, unless it is a table's. */
+/* Signs of that scale have more variance than the gradients, which shortens Adam's steps.  The
+ * rate of a short run is too high to make up for that, unless it is a table's. */
 static void adapt_rate_to_rms_scale(recipe *r)
 {
     const double length = r->has[CAP_tabular] ? 1 : r->steps / NEEDED_STEPS;
@@ -90,10 +87,14 @@ static bool compensate_delay(recipe *r)
     return true;
 }
 
-/* The vote and Signum have their own rules in recipe.c. */
 void compression_correct_optimizer(recipe *r)
 {
-    if (r->has[CAP_signs_only] || r->has[CAP_sign_updates]) return;
+    if (r->has[CAP_signs_only] || r->has[CAP_sign_updates]) {
+        /* A voter has a lead of its own. */
+        if (r->learns_attention && plan_votes_on_adam_updates(r))
+            recipe_set_embedding_ratio(r, FEEDBACK_EMBEDDING_RATIO);
+        return;
+    }
     const bool has_lead = !r->has[CAP_momentum_correction] && compensate_delay(r);
 
     if (r->has[CAP_momentum_correction])

@@ -13,62 +13,17 @@ bool synchronous_has_vote_feedback(const recipe *r)
     return r->has[CAP_optional_feedback] && recipe_number(r, "exchange.feedback") > 0;
 }
 
-/* Without annealing the last steps keep their full size, also where the votes cancel.  The rows
- * of a sparse table have no error feedback. */
-static bool raises_vote_rate(const recipe *r, bool is_transformer)
+void synchronous_adapt_to_signs(recipe *r, double growth)
 {
-    return r->has[CAP_annealing] && !is_transformer && !r->has[CAP_sparse_table] &&
-           !r->has[CAP_pretrained_weights];
-}
+    const double factor = r->has[CAP_annealing]
+                              ? recipe_clamp(SIGN_SHARE_SCALE / sqrt(r->steps * growth),
+                                             SIGN_MIN_SHARE, SIGN_SHARE)
+                              : SIGN_SHARE;
 
-/* The rate of a table does not rise in a short run. */
-static double feedback_share(const recipe *r, bool is_transformer, double width)
-{
-    const double length = r->has[CAP_tabular] ? 1 : r->steps / NEEDED_STEPS;
-
-    if (!raises_vote_rate(r, is_transformer)) return SIGN_SHARE;
-    return recipe_clamp(FEEDBACK_SHARE * sqrt(fmin(length, FEEDBACK_MAX_WIDTH / width)),
-                        SIGN_SHARE, FEEDBACK_SHARE);
-}
-
-void synchronous_adapt_to_signs(recipe *r, double growth, bool is_transformer,
-                                double width)
-{
-    const bool has_feedback =
-        synchronous_has_vote_feedback(r) && !r->has[CAP_sparse_table];
-    const double plain = r->has[CAP_annealing]
-                             ? recipe_clamp(SIGN_SHARE_SCALE / sqrt(r->steps * growth),
-                                            SIGN_MIN_SHARE, SIGN_SHARE)
-                             : SIGN_SHARE;
-    const double factor =
-        has_feedback ? feedback_share(r, is_transformer, width) : plain;
-
-    if (has_feedback && is_transformer)
-        recipe_set(r, "rule.embedding_ratio", FEEDBACK_EMBEDDING_RATIO,
-                   "few voters see each token");
     recipe_scale_rate(r, factor, "sign updates");
     if (recipe_number(r, "rule.decay") > 0)
         recipe_set(r, "rule.decay", recipe_number(r, "rule.decay") / factor,
                    "/ %.2g for sign updates", factor);
-    /* A table's rate does not fall with the length of the run, since Adam's steps shrink by themselves.
-     * Those of a vote do not.  The decay keeps its proportion to the steps. */
-    if (has_feedback && r->has[CAP_tabular])
-        recipe_scale_rate(
-            r, recipe_clamp(sqrt(NEEDED_STEPS / r->steps), SIGN_SHARE / factor, 1),
-            "votes in a long run");
-}
-
-/* A row's momentum decays only in the steps that use the row, so the usual one keeps an old sign for many
- * uses of a rare feature.  Adam moves such a row by nearly the whole rate, and not by SIGN_SHARE of it. */
-void synchronous_adapt_to_row_votes(recipe *r)
-{
-    static const double momentum = 0.5, table_ratio = 3;
-
-    if (!synchronous_has_vote_feedback(r) || !r->has[CAP_sign_updates]) return;
-    recipe_set(r, "rule.beta", momentum,
-               "the momentum of a row decays only when it is used");
-    recipe_set(r, "rule.embedding_ratio", table_ratio,
-               "a row moves only when it is used");
 }
 
 static bool averages_halves(const recipe *r)

@@ -28,12 +28,12 @@ static void set_key(recipe *r, const char *name, const char *value, const char *
 
 /* ---- the vote ---- */
 
-/* Signum and signSGD name the papers' methods, as do the keys of Distributed Lion and of no momentum. */
+/* Signum and signSGD name the papers' methods, as do Signum's keys for Distributed Lion and for no momentum. */
 static bool names_method(const recipe *r)
 {
     const tally_rule_ops *optimizer = (const void *)plan_choice(r, "rule")->member;
 
-    return optimizer && optimizer->takes_bits &&
+    return optimizer && optimizer->takes_bits && !plan_votes_on_adam_updates(r) &&
            (plan_is_given(r->settings, "rule") || recipe_uses(r, "rule.beta2") ||
             !(recipe_number(r, "rule.beta") > 0));
 }
@@ -43,6 +43,20 @@ static bool is_plain_vote(const recipe *r)
 {
     return r->has[CAP_optional_feedback] && r->has[CAP_synchronous] &&
            !recipe_uses(r, "exchange.weights mix task");
+}
+
+static bool refuses_feedback(const recipe *r)
+{
+    return recipe_given(r, "exchange.feedback").at && !synchronous_has_vote_feedback(r);
+}
+
+bool plan_suits_vote_adamw(const recipe *r)
+{
+    const tally_substring input = recipe_given(r, "exchange.input");
+
+    return is_plain_vote(r) && r->has[CAP_sign_steps] &&
+           !plan_is_given(r->settings, "rule") && !refuses_feedback(r) &&
+           (!input.at || tally_substring_is(input, "update"));
 }
 
 /* The models' own keys abstain on zeros, which takes a second bit.  With error feedback, every other
@@ -61,16 +75,30 @@ static void choose_one_bit(recipe *r)
         set_key(r, "exchange.table", "rows", "a batch uses few token embeddings");
 }
 
+static void set_feedback(recipe *r, double size)
+{
+    char text[16];
+
+    snprintf(text, sizeof text, "%g", size);
+    set_key(r, "exchange.feedback", text,
+            "error feedback keeps what few voters have seen");
+}
+
 void plan_choose_vote(recipe *r)
 {
-    char size[16];
-
-    if (!is_plain_vote(r) || names_method(r) || !may_set(r, "exchange.feedback"))
-        return;
-    snprintf(size, sizeof size, "%g", VOTE_SIZE);
-    recipe_store(r, "exchange.feedback", size,
-                 "error feedback keeps what few voters have seen");
-    choose_one_bit(r);
+    if (!is_plain_vote(r) || names_method(r) || refuses_feedback(r)) return;
+    if (plan_votes_on_adam_updates(r)) {
+        set_feedback(r, ADAM_VOTE_SIZE);
+        set_key(r, "exchange.input", "update", "Adam's updates have a known size");
+    } else if (r->has[CAP_sign_updates] || r->has[CAP_orthogonal_updates]) {
+        set_feedback(r, MOMENTUM_VOTE_SIZE);
+    } else {
+        set_feedback(r, GRADIENT_VOTE_SIZE);
+        set_key(r, "exchange.input", "gradient", "the optimizer follows the vote");
+        if (!r->has[CAP_pretrained]) /* whose own keys have tie=zero */
+            set_key(r, "exchange.tie", "auto", "few voters tie often");
+    }
+    if (r->has[CAP_sign_updates]) choose_one_bit(r);
 }
 
 /* ---- levels ---- */

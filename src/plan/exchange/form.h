@@ -6,7 +6,10 @@
 #include "plan/recipe/recipe.h"
 #include "plan/request/settings.h"
 
-/* Sets exchange.feedback of a vote.  The batch size and the learning rate depend on it. */
+/* Whether the vote's Signum is only a default, for which vote_adamw may stand. */
+bool plan_suits_vote_adamw(const recipe *r);
+
+/* Sets the error feedback of a vote.  The learning rate depends on it. */
 void plan_choose_vote(recipe *r);
 
 /* Sets the levels, the replies and the buckets, unless they are given. */

@@ -58,7 +58,7 @@ const char *plan_find_row_obstacle(const tally_config *o)
 
     if (option) return option;
     if (!tally_rule_updates_rows(&rule))
-        return "an optimizer other than sgd, adagrad, adam, adamw or signum";
+        return "an optimizer other than sgd, adagrad, adam, adamw, vote_adamw or signum";
     if (clip.ops && !tally_clip_steps_of(&clip)) return "this --clip";
     if (tally_spec_provides(&tally_codec_family, o->codec, "per_tensor_messages") ||
         tally_spec_provides(&tally_codec_family, o->codec, "per_sender_messages"))

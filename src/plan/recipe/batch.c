@@ -208,19 +208,6 @@ static double one_rank_batch(const sizes *z, double critical)
              fmin(z->rows / ONE_RANK_EPOCH_STEPS, critical / 2)));
 }
 
-/* The batch size per rank at which a voter with error feedback sees each class often enough; else 0. */
-static double min_voter_batch(const sizes *z, double critical)
-{
-    const recipe *r = z->recipe;
-    const double voters = plan_count_senders(r);
-    const double each = r->facts->classes / r->facts->tokens / VOTER_STEPS_PER_CLASS;
-
-    if (!synchronous_has_vote_feedback(r) || r->has[CAP_pretrained]) return 0;
-    return floor(
-        fmin(fmin(each * voters, VOTER_MAX_GROWTH * critical) / count_batches(z),
-             max_local_batch(r)));
-}
-
 /* The sign of a batch's gradient is against every class that the batch lacks.  Returns the batch size per
  * rank at which a step has two samples of an average class; 0 if the optimizer averages its gradients. */
 static double min_sign_batch(const sizes *z)
@@ -261,10 +248,6 @@ static void set_large_batch(sizes *z)
             "a smaller batch would spend its time on updating the weights");
     else
         set_batch(z);
-    if (can_resize_batch(z) && batches > 1 &&
-        z->batch.value < min_voter_batch(z, critical))
-        set(&z->batch, min_voter_batch(z, critical),
-            "raised so that each voter sees the rare classes");
     if (can_resize_batch(z) && z->batch.value < min_sign_batch(z))
         set(&z->batch, min_sign_batch(z), "raised so that a batch has most classes");
     if (can_resize_batch(z) && r->has[CAP_selects_one_vector] &&

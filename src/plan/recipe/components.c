@@ -7,11 +7,12 @@
 #include "base/spec/pairs.h"
 #include "plan/corrections/admm_layout.h"
 #include "plan/cost/rates.h"
+#include "plan/exchange/form.h"
 #include "plan/recipe/sparse.h"
 
 #include <stdlib.h>
 
-static const char adamw[] = "adamw";
+static const char adamw[] = "adamw", vote_adamw[] = "vote_adamw";
 
 /* A key that a default lacks, as AdamW does in --optimizer.beta 0.8, selects the member that has it. */
 static bool keys_suit(const settings *s, const char *option, const char *member)
@@ -130,6 +131,9 @@ static void choose_for_optimizer(recipe *r, bool rate_is_for_sgd)
                       "a robust aggregate needs the workers' momentum");
     else if (derives && is_replaceable)
         recipe_choose(r, "rule", adamw, "its learning rate can be derived");
+    else if (derives && plan_suits_vote_adamw(r) && keys_suit(s, "rule", vote_adamw))
+        recipe_choose(r, "rule", vote_adamw,
+                      "each voter votes on its own AdamW update");
     else if (has_model_optimizer)
         recipe_choose(r, "rule", NULL, "the model needs it under any strategy");
     if (derives || plan_has_table_recipe(r))

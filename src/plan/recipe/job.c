@@ -160,6 +160,16 @@ bool plan_gets_signs(const recipe *r)
     return plan_votes(r) || (r->has[CAP_sign_aggregate] && !recipe_uses(r, "mix"));
 }
 
+bool plan_votes_on_adam_updates(const recipe *r)
+{
+    return r->has[CAP_sign_updates] && r->has[CAP_adam_steps];
+}
+
+bool plan_sends_momentum_signs(const recipe *r)
+{
+    return r->has[CAP_sign_updates] && !r->has[CAP_adam_steps];
+}
+
 bool plan_follows_adam(const recipe *r)
 {
     return r->has[CAP_adam_steps] || r->has[CAP_sign_steps] ||

@@ -70,7 +70,6 @@ static void adapt_to_sparse_features(recipe *r)
     recipe_set(r, "rule.epsilon", SPARSE_EPSILON / plan_base_batch(r),
                "a large epsilon shortens the steps of rare features");
     if (r->settings->mode != PLAN_DERIVED) return;
-    if (!plan_is_given(r->settings, "rule")) synchronous_adapt_to_row_votes(r);
     if (f->model.matrices >= 2)
         recipe_set(
             r, "rule.decay",
@@ -123,14 +122,12 @@ static void adapt_to_few_steps(recipe *r)
 {
     static const char reason[] = "short moments for few steps";
     const bool is_muon = r->has[CAP_orthogonal_updates];
-    const bool shortens_signum =
-        r->has[CAP_sign_updates] &&
-        (!synchronous_has_vote_feedback(r) || r->steps < FEEDBACK_MOMENTUM_STEPS);
+    const bool is_signum = plan_sends_momentum_signs(r);
 
-    if (long_run_weight(r) < 1 && (is_muon || shortens_signum))
+    if (long_run_weight(r) < 1 && (is_muon || is_signum))
         recipe_set(r, "rule.beta",
                    by_length(r, SHORT_BETA1, recipe_number(r, "rule.beta")), reason);
-    if (long_run_weight(r) < 1 && !r->has[CAP_sign_updates])
+    if (long_run_weight(r) < 1 && !is_signum)
         recipe_set(r, "rule.beta1",
                    by_length(r, SHORT_BETA1, recipe_number(r, "rule.beta1")), reason);
     if (!r->has[CAP_sign_updates]) recipe_set(r, "rule.beta2", SHORT_BETA2, reason);

@@ -2,7 +2,7 @@
  *
  *     the base rate    the first that applies: fine-tuning, Muon, an optimizer whose steps are unlike
  *                      Adam's, sparse features, a table, any other network
- *     signs            a factor for sign updates or a vote (corrections/synchronous.c)
+ *     signs            a factor for sign updates (corrections/synchronous.c)
  *     the method       a factor for compression, local steps or a server (corrections/, one file each)
  *
  * recipe_constants.h has the numbers.  Each rule adds to the reason that a dry run prints.  A given --lr
@@ -151,7 +151,7 @@ static double tuning_factor(const recipe *r)
     const double by_steps =
         safe * r->steps / (is_language_model ? MIN_RUN_STEPS : NEEDED_STEPS);
     const double stable_rate = TUNING_STABLE_RATE / r->facts->model.fan_in *
-                               (r->has[CAP_sign_updates] ? SIGN_SHARE : 1);
+                               (plan_sends_momentum_signs(r) ? SIGN_SHARE : 1);
     const double max =
         r->has[CAP_pair_loss] ? 0 : fmin(by_steps, stable_rate / r->rate);
 
@@ -226,14 +226,15 @@ static void derive_rate(recipe *r)
     else
         set_base_rate(r);
     /* Without momentum, signs advance about as fast as Adam, and a table's rate is far from unstable. */
+    const bool has_feedback = synchronous_has_vote_feedback(r);
     const bool keeps_rate =
-        r->has[CAP_adam_steps] || (r->has[CAP_batch_signs] && plan_has_table_rules(r));
+        plan_votes(r) ? has_feedback && plan_votes_on_adam_updates(r)
+                      : r->has[CAP_adam_steps] ||
+                            (r->has[CAP_batch_signs] && plan_has_table_rules(r));
 
-    if (!tunes && plan_follows_adam(r) && (!keeps_rate || plan_votes(r)))
-        synchronous_adapt_to_signs(r, is_rate_held(r) ? scaling_growth(r) : 1,
-                                   r->facts->model.is_transformer,
-                                   plan_is_linear(r) ? 1 : r->facts->model.width);
-    else if (synchronous_has_vote_feedback(r) && r->has[CAP_sign_updates])
+    if (!tunes && plan_follows_adam(r) && !keeps_rate)
+        synchronous_adapt_to_signs(r, is_rate_held(r) ? scaling_growth(r) : 1);
+    if (has_feedback && plan_sends_momentum_signs(r))
         recipe_scale_rate(r, FEEDBACK_RATE_FACTOR, "votes with error feedback");
     r->synchronous_rate = r->rate;
     r->is_step_limited = scaling_is_step_limited(r);

@@ -82,6 +82,10 @@ bool plan_follows_adam(const recipe *r);
 /* Whether the ranks vote on the signs of each step. */
 bool plan_votes(const recipe *r);
 
+/* What an optimizer that sends signs takes them of: Adam's update, or a momentum, as Signum does. */
+bool plan_votes_on_adam_updates(const recipe *r);
+bool plan_sends_momentum_signs(const recipe *r);
+
 /* Whether the optimizer gets signs in place of a gradient. */
 bool plan_gets_signs(const recipe *r);
 
@@ -217,10 +221,8 @@ void compression_choose_block(recipe *r);
 
 bool synchronous_has_vote_feedback(const recipe *r);
 
-/* growth: the steps of one rank whose work a step does.  width: of the hidden layers; 1 if there are none. */
-void synchronous_adapt_to_signs(recipe *r, double growth, bool is_transformer,
-                                double width);
-void synchronous_adapt_to_row_votes(recipe *r);
+/* growth: the steps of one rank whose work a step does. */
+void synchronous_adapt_to_signs(recipe *r, double growth);
 void synchronous_choose_buckets(recipe *r);
 
 /* ---- corrections/majority.c ---- */

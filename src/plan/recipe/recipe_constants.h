@@ -212,22 +212,13 @@ static const double SIGN_SHARE = 0.3;
 /* Adam's steps shrink in a long run, so the share falls as a scale / sqrt(steps), down to a limit. */
 static const double SIGN_SHARE_SCALE = 10, SIGN_MIN_SHARE = 0.1;
 
-/* The key `feedback` of a vote, on momentum or on gradients.  Larger votes follow the mean more closely,
+/* The key `feedback` of a vote on gradients or momentum.  Larger votes follow the mean more closely,
  * but cancel more often, which shortens the steps. */
-static const double VOTE_SIZE = 1.4;
-/* A voter should see an average class once in so many steps, at up to this multiple of the critical batch size. */
-static const double VOTER_STEPS_PER_CLASS = 32, VOTER_MAX_GROWTH = 2;
-/* From so many steps, the usual momentum gains more by smoothing the votes than it loses by its delay. */
-static const double FEEDBACK_MOMENTUM_STEPS = 250;
-/* With error feedback most votes cancel, so a weight moves about as under Adam at this share of its rate.
- * A run of fewer than NEEDED_STEPS has too high a rate for that. */
-static const double FEEDBACK_SHARE = 0.9;
-/* The steps of a unit's weights add up before they cancel, so a wider network gets a lower share. */
-static const double FEEDBACK_MAX_WIDTH = 64;
-/* At that share a transformer's hidden layers outgrow its embeddings, and it stays at the unigram loss
- * for long.  It keeps SIGN_SHARE, and its embeddings get this multiple. */
-static const double FEEDBACK_EMBEDDING_RATIO = 3;
-/* Muon, fine-tuning and scaled signs have rates of their own, which error feedback raises by this factor. */
+static const double GRADIENT_VOTE_SIZE = 1.25, MOMENTUM_VOTE_SIZE = 1.4;
+/* The same for Adam's updates.  The majority of N voters amplifies their mean vote by sqrt(2 N / pi), and
+ * a voter's update has 1 / sqrt(N) of the signal.  So sqrt(2 / pi) gives the steps of all-reduce. */
+static const double ADAM_VOTE_SIZE = 0.8;
+/* Votes on Muon's or Signum's momentum and scaled signs partly cancel, and tolerate this multiple of the rate. */
 static const double FEEDBACK_RATE_FACTOR = 1.5;
 
 /* ---- compressors ---- */
@@ -244,8 +235,10 @@ static const double FEEDBACK_MOMENTUM = 0.2;
 /* With fewer workers, a worker's share of the gradient often exceeds a fixed magnitude.  Its residual
  * then grows, and the weights overshoot. */
 static const double UNSATURATED_WORKERS = 4;
-/* As under the vote, a new transformer stays at the unigram loss unless its embeddings outpace its
- * hidden layers by FEEDBACK_EMBEDDING_RATIO.  With a long delay they get this share of all-reduce's rate. */
+/* A new transformer stays at the unigram loss for long unless its embeddings outpace its hidden layers by
+ * this factor. */
+static const double FEEDBACK_EMBEDDING_RATIO = 3;
+/* With a long delay, the embeddings get this share of all-reduce's rate. */
 static const double EMBEDDING_SHARE = 1.5;
 
 /* ---- gradient buckets ---- */

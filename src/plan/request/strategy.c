@@ -2,7 +2,7 @@
  *
  *     name        trainer     exchange     rule         rate
  *     allreduce   lockstep    allreduce    as it is     as it is
- *     vote        lockstep    vote         signum       0.001: each weight moves so far
+ *     vote        lockstep    vote         signum       0.001; the recipe prefers vote_adamw
  *     powersgd    lockstep    powersgd     as it is     as it is
  *     diloco      lockstep    allreduce    as it is     as it is; local steps, see below
  *     sparseloco  lockstep    gather       as it is     as it is; likewise
@@ -40,7 +40,7 @@ static const tally_strategy_ops allreduce = {
 
 static const tally_strategy_ops vote = {
     .about = {.name = "vote",
-              .brief = "signSGD with majority vote (Signum): 1 bit per coordinate",
+              .brief = "signSGD with majority vote: 1 bit per coordinate",
               .paper = "Bernstein et al. 2019, arXiv:1810.05291",
               .brings = "provides adapted_vote"},
     .trainer = "lockstep",

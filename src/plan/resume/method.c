@@ -283,6 +283,7 @@ tally_status method_change(const resumed_request *r, const char *folder)
         {changes(&w, "exchange"), "exchange", "codec bucket"},
         {changes(&w, "exchange") && !can_compress(new_member(&w, "exchange")), "codec", ""},
         {codec || changes(&w, "aggregate"), "", "exchange bucket"},
+        {(codec || changes(&w, "aggregate")) && stored_provides(&w, "rule", "sign_updates") && stored_provides(&w, "rule", "adam_steps"), "", "rule rate"},
         {codec && !can_compress(old_member(&w, "exchange")), "exchange", ""},
         {ends_strategy, "strategy", ""},
         {(codec || optimizer) && stored_provides(&w, "consistency", "predicted_weights"), "", "consistency rule rate"},

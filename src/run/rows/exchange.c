@@ -3,6 +3,7 @@
 #include "run/rows/exchange.h"
 
 #include "optim/optimizer/signum.h"
+#include "optim/optimizer/vote_adamw.h"
 #include "parallel/exchange/exchange.h"
 #include "plan/exchange/rows.h"
 #include "run/rows/sharded_table.h"
@@ -16,7 +17,11 @@ tally_status run_send_used_tokens(tally_run *run)
     const cost_table t = cost_table_of(run->f);
     const tally_network net = tally_network_of(run->comm);
 
-    signum_skip_unused_rows(&run->rule, tally_vote_row_values(&run->exchange));
+    signum *const momentum = signum_options(&run->rule);
+    vote_adamw *const adamw = vote_adamw_options(&run->rule);
+
+    if (momentum) momentum->table = tally_vote_row_values(&run->exchange);
+    if (adamw) adamw->table = tally_vote_row_values(&run->exchange);
     if (!t.has_tokens || !plan_sends_rows(run->options, &t, &net)) return TALLY_OK;
     return tally_exchange_send_used_rows(&run->exchange);
 }

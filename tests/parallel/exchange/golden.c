@@ -91,7 +91,7 @@ static void check(const char *name, trial *t, const double *result)
 
 static void check_vote(const char *name)
 {
-    trial t = {"exchange", "vote:feedback=0.8"};
+    trial t = {"exchange", "vote:feedback=0.8,input=momentum,tie=coin"};
 
     check(name, &t, t.by_step);
 }

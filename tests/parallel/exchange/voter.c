@@ -21,6 +21,7 @@ typedef struct trial {
     int joined,
         ranks; /* a rank adds the values of `joined` out of so many ranks; 0: its own */
     double totals[LENGTH], mean; /* of the verdicts */
+    double gain;
     uint64_t bytes, bytes_away;
     tally_network network;
 } trial;
@@ -59,6 +60,7 @@ static tally_status take_steps(tally_comm *c, void *context)
 
     t->bytes += sent.bytes_sent;
     t->bytes_away += sent.sent_away;
+    t->gain = tally_vote_gain(&x);
     t->network = tally_network_of(c);
     tally_exchange_close(&x);
     tally_layout_close(&layout);
@@ -170,6 +172,65 @@ Test(voter, error_feedback_follows_the_mean_and_plain_signs_the_median)
     cr_assert(
         run("sim:ranks=9", (trial){"vote:feedback=1.4", rare_and_large, 60}).mean <
         -0.1);
+}
+
+/* Gaussian noise of variance 1 around 0.1, to a good approximation. */
+static tally_real weak_signal(int rank, uint64_t step, size_t i)
+{
+    return (noise(rank, step, i) + noise(rank + 100, step, i) +
+            noise(rank + 200, step, i)) /
+               (tally_real)10.5 +
+           (tally_real)0.1;
+}
+
+Test(voter, the_gain_turns_the_verdicts_into_the_mean_gradient)
+{
+    static const char *const comms[] = {"sim:ranks=2", "sim:ranks=3", "sim:ranks=8",
+                                        "sim:ranks=8,node=2"};
+
+    for (size_t k = 0; k < sizeof comms / sizeof *comms; k++) {
+        const trial t =
+            run(comms[k], (trial){"vote:feedback=1.25,input=gradient,tie=auto,levels=2",
+                                  weak_signal, 300});
+
+        cr_expect(fabs(0.8 * t.gain * t.mean / 0.1 - 1) < 0.15, "%s: %g", comms[k],
+                  t.gain * t.mean);
+    }
+}
+
+static tally_real quarter(int, uint64_t, size_t)
+{
+    return (tally_real)0.25;
+}
+
+Test(voter, votes_on_updates_have_a_fixed_size)
+{
+    const trial t =
+        run("sim:ranks=3", (trial){"vote:feedback=1,input=update", quarter, 200});
+
+    cr_assert(fabs(t.mean - 0.25) < 0.011, "%g", t.mean);
+}
+
+static tally_real opposed(int rank, uint64_t, size_t)
+{
+    return rank % 2 ? 1 : -1;
+}
+
+Test(voter, only_a_few_voters_get_a_second_bit_for_their_ties)
+{
+    for (int ranks = 2; ranks <= 10; ranks++) {
+        const bool is_zero = ranks % 2 == 0 && ranks <= 8;
+        char comm[32];
+
+        snprintf(comm, sizeof comm, "sim:ranks=%d", ranks);
+        const trial chosen =
+                        run(comm, (trial){"vote:form=sharded,tie=auto", opposed, 1}),
+                    coin = run(comm, (trial){"vote:form=sharded", opposed, 1});
+
+        cr_expect(2 * chosen.bytes == (is_zero ? 3 : 2) * coin.bytes, "%d", ranks);
+        for (size_t i = 0; i < LENGTH; i++)
+            cr_assert(chosen.totals[i] == (is_zero ? 0 : coin.totals[i]), "%d", ranks);
+    }
 }
 
 static tally_real half_unused(int rank, uint64_t step, size_t i)

@@ -34,13 +34,13 @@ resolves 16 "batch-size=6 epochs=10" "${mlp[@]}"
 resolves 32 "batch-size=4 epochs=11" "${mlp[@]}"
 grep -q "too small for 32 ranks.*at most 18 ranks" err || fail "no warning on 32 ranks: $(cat err)"
 resolves 4 "optimizer=signum.* schedule=cosine.* lr=0.006" "${mlp[@]}" --strategy vote --optimizer signum
-resolves 4 "optimizer=signum.* exchange=vote.*feedback=1.4,levels=2 lr=0.0099" "${mlp[@]}" --strategy vote
-for published in --optimizer=signsgd --optimizer.beta2=0.99; do
+resolves 4 "optimizer=vote_adamw.* exchange=vote.*feedback=0.8,input=update,levels=2 lr=0.02" "${mlp[@]}" --strategy vote
+for published in --optimizer=signsgd --optimizer=signum:beta2=0.99; do
     resolves 4 "exchange=vote.*weights=none" "${mlp[@]}" --strategy vote "$published"
 done
 resolves 4 "exchange=vote.*weights=2x1x1x1" "${mlp[@]}" --strategy vote --exchange.weights 2x1x1x1
-resolves 4 "exchange=vote.*feedback=1.4,levels=2" "${mlp[@]}" --strategy vote --comm.node 2
-resolves 4 "exchange=vote.*feedback=1.4" "${mlp[@]}" --strategy vote --comm.node 2 --reproducible
+resolves 4 "exchange=vote.*feedback=0.8,input=update,levels=2" "${mlp[@]}" --strategy vote --comm.node 2
+resolves 4 "exchange=vote.*feedback=0.8,input=update" "${mlp[@]}" --strategy vote --comm.node 2 --reproducible
 resolves 5 "optimizer=adamw:beta1=0.2,.* lr=0.005" "${mlp[@]}" --strategy async --consistency async
 resolves 4 "consistency=lookahead.* optimizer=adamw:beta1=0.95,beta2=0.95.* lr=0.0039 batch-size=24" "${mlp[@]}" --strategy async
 resolves 4 "consistency=lookahead.*" "${mlp[@]}" --strategy async --compression qsgd:norm=inf
@@ -67,7 +67,7 @@ resolves 4 "batch-size=24 optimizer=adamw:beta1=0.9,.*nu=0.7 compression=sign:bl
 resolves 4 "optimizer=adamw:beta1=0.2,.*decay=0.01 exchange=.*memory=auto.*" "${mlp[@]}" --compression sign:scale=mean
 resolves 4 "optimizer=sgd.* compression=sign:block=4096,.*" "${mlp[@]}" --compression sign --lr 0.1
 resolves 8 "optimizer=adamw:.*nu=.* lr=0.025" --data digits --compression topk --lr 0.025
-resolves 32 "batch-size=4 epochs=100" --data synthetic:train=120 --model mlp:hidden=8 --strategy vote
+resolves 32 "batch-size=4 epochs=50" --data synthetic:train=120 --model mlp:hidden=8 --strategy vote
 resolves 4 "optimizer=adamw:beta1=0,.*" "${mlp[@]}" --compression topk --exchange.memory dgc
 resolves 4 "batch-size=24 optimizer=adamw.* lr=0.028" "${mlp[@]}" --mix gossip
 resolves 4 "optimizer=momentum.* schedule=constant" "${mlp[@]}" --mix gossip --lr 0.05

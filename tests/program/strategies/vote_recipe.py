@@ -94,14 +94,14 @@ class Vote(unittest.TestCase):
         self.assertLess(rows["bytes_sent_per_rank_per_step"], whole["bytes_sent_per_rank_per_step"] / 20)
 
     def test_a_row_moves_only_when_it_is_used(self):
-        run(f"{VOTE} --epochs 1 --lr 0.001 --schedule constant --warmup 0 --comm sim:ranks=4 --output moved")
+        run(f"{VOTE} --epochs 1 --lr 0.001 --optimizer.decay 0 --schedule constant --warmup 0 --comm sim:ranks=4 --output moved")
         saved = read_tensors(max(Path("moved/checkpoints").glob("step-*")) / "weights.safetensors")
         before = array("f", read_tensors("bert/model.safetensors")[TABLE][1])
         after = next(array("f", values) for shape, values in saved.values() if shape == [TOKENS, WIDTH])
         moves = {i: abs(a - b) for i, (a, b) in enumerate(zip(before, after)) if a != b}
         self.assertEqual({i // WIDTH for i in moves} - set(range(10)), {RARE})
         for i in range(RARE * WIDTH, (RARE + 1) * WIDTH):
-            self.assertAlmostEqual(moves[i], 0.001, delta=1e-6)
+            self.assertAlmostEqual(moves[i], 0.6 * 0.001, delta=1e-6)
 
     def test_rows_depend_neither_on_buckets_nor_on_a_resume(self):
         for i, ranks in enumerate(("ranks=1", "ranks=3", "ranks=5,node=2", "ranks=5,node=2 --exchange.levels 1")):
@@ -117,6 +117,19 @@ class Vote(unittest.TestCase):
     def test_processes(self):
         self.assertEqual(weights(f"{VOTE} --steps 8 --exchange.form server", [*MPIEXEC, "-n", "3"]),
                          weights(f"{VOTE} --steps 8 --comm sim:ranks=3,node=0"))
+
+    def test_a_noisy_table_is_not_overfitted(self):
+        generator = random.Random(2)
+        for name, count in ("noisy", 2000), ("noisy-test", 4000):
+            rows = [[generator.gauss(0, 1) for _ in range(7)] for _ in range(count)]
+            lines = [",".join(f"{x:.3f}" for x in row) + f",{'yes' if row[0] - row[1] > generator.gauss(0, 1.5) else 'no'}" for row in rows]
+            Path(f"{name}.csv").write_text("\n".join(["a,b,c,d,e,f,g,left", *lines, ""]))
+        job = "--data noisy.csv --test-data noisy-test.csv --label left --hosts 4"
+        self.assertLess(run(f"{job} --strategy vote")["test_loss"], 1.15 * run(job)["test_loss"])
+
+    def test_three_of_seven_voters_may_flip_their_signs(self):
+        job = "--data digits --model mlp:hidden=32 --strategy vote --epochs 30 --hosts 7"
+        self.assertGreater(run(f"{job} --attack sign_flip:ranks=4-6")["test_accuracy"], 0.8)
 
     def test_sparse_rows_learn(self):
         job = "--data train.svm --data.test test.svm --epochs 3 --comm sim:ranks=4"

@@ -173,7 +173,7 @@ class Methods(unittest.TestCase):
             return line.partition("; unlike all-reduce, ")[2]
 
         self.assertEqual(differences("--compression sign"), "--optimizer.beta1 0.95 (0.9), --optimizer.nu 0.85 (unset)")
-        self.assertRegex(differences("--strategy vote"), r"^--optimizer signum \(adamw\), --lr [\d.]+ \(0.02\)$")
+        self.assertRegex(differences("--strategy vote"), r"^--optimizer vote_adamw \(adamw\)$")
         for flags in "", "--compression topk:k=1", "--attack straggler:ranks=1", "--compression sign --optimizer.beta1 0.5":
             self.assertEqual(differences(flags), "", flags)
 

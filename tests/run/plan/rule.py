@@ -38,13 +38,21 @@ class Rule(unittest.TestCase):
 
     def test_adam_is_regularized_and_adapted_to_the_vote(self):
         self.assertIn("l2=0.007", plan(f"{TABLE} --optimizer adam")["rule"])
-        self.assertEqual(plan(f"{MLP} --strategy vote --optimizer adam --exchange.feedback 0")["rate"], "0.006")
-        self.assertEqual(plan(f"{MLP} --strategy vote --optimizer adam")["rate"], plan(f"{MLP} --strategy vote")["rate"])
+        self.assertEqual(plan(f"{MLP} --strategy vote --optimizer adam")["rate"], "0.006")
 
-    def test_a_long_vote_on_a_table_has_a_lower_rate_and_the_same_decay(self):
-        short, long = (plan(f"{TABLE} --strategy vote --steps {steps}") for steps in (500, 2000))
-        self.assertAlmostEqual(float(long["rate"]) / float(short["rate"]), 0.5, delta=0.03)
-        self.assertEqual(long["rule"], short["rule"])
+    def test_the_vote_knows_what_the_optimizer_sends(self):
+        for optimizer, keys in ("vote_adamw", "coin,.*input=update"), ("muon", "coin,.*=1.4,levels"), ("adamw", "auto,.*input=gradient"):
+            self.assertRegex(plan(f"{MLP} --strategy vote --optimizer {optimizer}")["exchange"], f"tie={keys}")
+
+    def test_the_vote_has_the_recipe_of_all_reduce(self):
+        def recipe(flags):
+            options = plan(flags)
+            keys = re.sub(r"beta2=[\d.]+,", "", options["rule"].partition(":")[2])
+            return keys, *(options[name] for name in ("rate", "batch", "epochs", "warmup", "schedule"))
+
+        for job in MLP, TABLE, f"{TABLE} --steps 2000", LORA:
+            self.assertRegex(plan(f"{job} --strategy vote")["rule"], "^vote_adamw:")
+            self.assertEqual(recipe(f"{job} --strategy vote"), recipe(job), job)
 
     def test_a_low_rate_is_named(self):
         self.assertIn("far below the derived rate 0.02", dry_run(f"{MLP} --lr 1e-3").stderr)
@@ -79,7 +87,7 @@ class Rule(unittest.TestCase):
             Path("long.ini").write_text(done.stdout, encoding="utf-8")
             self.assertEqual(plan("long.ini"), options, flags)
         self.assertRegex(plan(f"{job} --strategy vote --optimizer signum")["rule"], r"signum:.*decay=1\b")
-        self.assertRegex(plan(f"{job} --strategy vote")["rule"], r"signum:.*decay=0\.33\b")
+        self.assertRegex(plan(f"{job} --strategy vote")["rule"], r"vote_adamw:.*decay=0\.1\b")
 
     def test_random_weights_add_no_epochs_on_few_images(self):
         job = "--data photos --model vit"

@@ -19,6 +19,7 @@
 #include "model/buffers.h"
 #include "optim/clip/clip.h"
 #include "optim/optimizer/rule.h"
+#include "optim/optimizer/vote_adamw.h"
 #include "train/common/learner/batch_statistics.h"
 #include "train/common/learner/byzantine.h"
 #include "train/common/learner/fused.h"
@@ -142,6 +143,13 @@ tally_status tally_learner_place(tally_learner *l, const tally_step *t,
     return looks_ahead(l) ? tally_rule_place(l->rule, t, l->w, l->room, at) : TALLY_OK;
 }
 
+static tally_status propose(tally_learner *l, const tally_step *t, tally_span s,
+                            tally_view *v)
+{
+    vote_adamw_add_penalty(l->rule, t, s, l->w, l->g);
+    return tally_rule_propose(l->rule, t, s, l->g, v);
+}
+
 tally_status tally_learner_submit(tally_learner *l, const tally_step *t, tally_real *g)
 {
     const tally_span all = {0, l->f->layout.length};
@@ -149,8 +157,7 @@ tally_status tally_learner_submit(tally_learner *l, const tally_step *t, tally_r
 
     l->g = g;
     if (clips(l, TALLY_CLIP_LOCAL)) TALLY_TRY(clip_gradient(l));
-    if (byzantine_needs_proposal(l))
-        TALLY_TRY(tally_rule_propose(l->rule, t, all, g, &v));
+    if (byzantine_needs_proposal(l)) TALLY_TRY(propose(l, t, all, &v));
     return byzantine_submit(l, t);
 }
 
@@ -182,7 +189,7 @@ tally_status tally_learner_gradient(tally_learner *l, const tally_step *t,
 tally_status tally_learner_propose(tally_learner *l, const tally_step *t, tally_span s,
                                    tally_view *v)
 {
-    if (!byzantine_needs_proposal(l)) return tally_rule_propose(l->rule, t, s, l->g, v);
+    if (!byzantine_needs_proposal(l)) return propose(l, t, s, v);
     *v = (tally_view){.values = l->g};
     return TALLY_OK;
 }
