@@ -48,6 +48,13 @@ bool bench_methods_share(const char *name)
         "strategy trainer consistency exchange codec aggregate mix outer groups shards zero");
 }
 
+/* Such an optimizer suits only synchronous steps, and costs as much as AdamW. */
+static bool votes_on_updates(const char *rule)
+{
+    return rule && tally_spec_provides(&tally_rule_family, rule, "sign_updates") &&
+           tally_spec_provides(&tally_rule_family, rule, "adam_steps");
+}
+
 static tally_status add(bench_methods *m, const json_t *options, struct preset p)
 {
     settings *request = calloc(1, sizeof *request);
@@ -62,6 +69,9 @@ static tally_status add(bench_methods *m, const json_t *options, struct preset p
                                        .is_hierarchical = p.is_hierarchical};
     TALLY_TRY(tally_settings_take(request, TALLY_FROM_COMMAND, options,
                                   p.option ? bench_methods_share : NULL));
+    if (p.option &&
+        votes_on_updates(json_string_value(json_object_get(options, "rule"))))
+        TALLY_TRY(tally_settings_set(request, "rule", "adamw"));
     if (p.option)
         TALLY_TRY(tally_settings_set(request, p.option, p.value ? p.value : p.name));
     return plan_resolve(request);
