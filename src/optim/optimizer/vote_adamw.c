@@ -2,17 +2,18 @@
  *
  *     propose   g <- g + l2 w
  *               m <- beta1 m + (1 - beta1) g
- *               v <- beta2 v + (1 - beta2) (g^2 + mean of g^2 over 64 neighbors) / 2
+ *               q = (g^2 + mean of g^2 over 64 neighbors) / 2,  at most MAX_SQUARE v / (1 - beta2^t)
+ *               v <- beta2 v + (1 - beta2) q
  *               say m / (1 - beta1^t) / (sqrt(v / (1 - beta2^t)) + epsilon)
- *     apply     w <- w - rate (STEP sign(a) + decay w)     a: what the ranks agreed on
+ *     apply     w <- w - rate (step sign(a) + decay w)     a: what the ranks agreed on
  *
  * With the vote's error feedback (parallel/exchange/voter.c), the signs add up to the updates.  The weights
  * then move about as under AdamW with an all-reduce, and its learning rate, momentum and penalties apply.
  *
- * Loshchilov and Hutter, Decoupled Weight Decay Regularization, 2019, arXiv:1711.05101.  Departure: the
- * neighbors' part of v.  A voter that has not yet seen a rare class or token has only small gradients for
- * its weights.  It must not enlarge them to full updates, and outvote those who have seen it.  For the same
- * reason beta2 stays long where all-reduce shortens it.
+ * Loshchilov and Hutter, Decoupled Weight Decay Regularization, 2019, arXiv:1711.05101.  The departures are in
+ * q.  A voter that has not yet seen a rare class or token has only small gradients for its weights.  It must
+ * not enlarge them to full updates, and outvote those who have seen it.  For the same reason beta2 stays long
+ * where all-reduce shortens it.
  *
  * State: 2 vectors, private to the rank.  Elementwise, in words of 64 coordinates. */
 
@@ -29,8 +30,9 @@
 
 enum { WORD = 64, SUMS = 16 };
 
-/* Adam shortens its steps when the mean gradient oscillates.  A voter cannot see that within its own noise. */
-static const double STEP = 0.6;
+/* In second moments.  A rare class gives a voter one large gradient, which would otherwise divide itself
+ * down to a few votes. */
+static const tally_real MAX_SQUARE = 100;
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, tally_two_moments, beta1, "0.9", "[0, 1)",
@@ -38,6 +40,9 @@ static const tally_option options[] = {
     TALLY_OPTION(REAL, tally_two_moments, beta2, "0.99", "[0, 1)",
                  "decay rate of the second moment"),
     TALLY_EPSILON_OPTION,
+    TALLY_OPTION(
+        REAL, vote_adamw, step, "1", "(0, inf)",
+        "how far a vote moves a weight, as a multiple of --lr; lower for many voters"),
     TALLY_ADAMW_DECAY_OPTIONS,
     TALLY_EMBEDDING_RATE_OPTION(tally_two_moments),
     TALLY_OUTPUT_RATE_OPTIONS(tally_two_moments),
@@ -74,10 +79,13 @@ INLINE void propose_neighbors(tally_two_moments_weights a, bool is_table, size_t
 {
     const tally_real mean = mean_square(g, count);
     const tally_real step = is_table && mean == 0 ? 0 : a.step;
+    const tally_real outlier = MAX_SQUARE * a.root * a.root;
 
     for (size_t i = 0; i < count; i++) {
+        const tally_real square = (g[i] * g[i] + mean) / 2, most = outlier * v[i];
+
         m[i] = a.beta1 * m[i] + a.rest1 * g[i];
-        v[i] = a.beta2 * v[i] + a.rest2 / 2 * (g[i] * g[i] + mean);
+        v[i] = a.beta2 * v[i] + a.rest2 * (most > 0 && square > most ? most : square);
         g[i] = step * m[i] / (sqrt(v[i]) * a.root + a.epsilon);
     }
 }
@@ -112,13 +120,14 @@ static tally_status move(tally_rule *r, const tally_step *t, tally_span s,
                          tally_real *w, tally_view agreed)
 {
     const tally_two_moments *o = r->options;
+    const double step = ((const vote_adamw *)r->options)->step;
 
     for (tally_span part; s.count > 0;) {
         const double rate = t->rate * tally_embedding_rate_next(
                                           r->layout, o->embedding_ratio, &s, &part);
 
         tally_signs_apply(tally_stretches_of(r->layout, part, 0, rate * o->decay),
-                          STEP * rate, &agreed, w);
+                          step * rate, &agreed, w);
     }
     return TALLY_OK;
 }
@@ -143,7 +152,7 @@ const tally_rule_ops tally_rule_vote_adamw = {
                 .brings =
              "rate=0.001\n"
              "provides derived_rate adam_steps row_updates sign_updates output_layer_option optional_embedding_rate\n"
-             "needs signs_only synchronous: it is for the majority vote; use --strategy vote\n"
+             "needs synchronous: it is for the majority vote; use --optimizer adamw\n"
              "rejects mix: it needs a vote in each step; use --optimizer adamw\n"
              "if .coupled_decay rejects sparse_table: the votes on rows have no L2 penalty; use --optimizer.decay\n"
              "if !.output_ratio ignores rule.output: without output_ratio"},

@@ -9,6 +9,7 @@
 
 typedef struct vote_adamw {
     tally_two_moments adam;
+    double step;
     /* No option.  Among the first so many values, 64 without a gradient propose zeros instead of their
      * momentum, which would move an unused row in every step. */
     size_t table;

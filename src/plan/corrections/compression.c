@@ -4,6 +4,7 @@
  * new compressor needs no rule of its own.  bench/recipes measures the result. */
 
 #include "base/option.h"
+#include "plan/exchange/form.h"
 #include "plan/recipe/recipe.h"
 
 #include <math.h>
@@ -87,14 +88,21 @@ static bool compensate_delay(recipe *r)
     return true;
 }
 
+/* Adam shortens its steps when the mean gradient oscillates.  The more voters there are, the less of that
+ * each sees within its own noise.  Like the compressors below, a voter has a lead. */
+static void correct_vote(recipe *r)
+{
+    const double voters = recipe_clamp(plan_count_senders(r), 4, 64);
+
+    recipe_set(r, "rule.step", sqrt(sqrt(4 / voters)),
+               "(4 / voters)^0.25, from 0.5 to 1");
+    if (r->learns_attention) recipe_set_embedding_ratio(r, FEEDBACK_EMBEDDING_RATIO);
+}
+
 void compression_correct_optimizer(recipe *r)
 {
-    if (r->has[CAP_signs_only] || r->has[CAP_sign_updates]) {
-        /* A voter has a lead of its own. */
-        if (r->learns_attention && plan_votes_on_adam_updates(r))
-            recipe_set_embedding_ratio(r, FEEDBACK_EMBEDDING_RATIO);
-        return;
-    }
+    if (plan_votes(r) && plan_votes_on_adam_updates(r)) correct_vote(r);
+    if (r->has[CAP_signs_only] || r->has[CAP_sign_updates]) return;
     const bool has_lead = !r->has[CAP_momentum_correction] && compensate_delay(r);
 
     if (r->has[CAP_momentum_correction])

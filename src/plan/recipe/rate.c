@@ -228,9 +228,10 @@ static void derive_rate(recipe *r)
     /* Without momentum, signs advance about as fast as Adam, and a table's rate is far from unstable. */
     const bool has_feedback = synchronous_has_vote_feedback(r);
     const bool keeps_rate =
-        plan_votes(r) ? has_feedback && plan_votes_on_adam_updates(r)
-                      : r->has[CAP_adam_steps] ||
-                            (r->has[CAP_batch_signs] && plan_has_table_rules(r));
+        plan_votes_on_adam_updates(r)
+            ? has_feedback
+            : !plan_votes(r) && (r->has[CAP_adam_steps] ||
+                                 (r->has[CAP_batch_signs] && plan_has_table_rules(r)));
 
     if (!tunes && plan_follows_adam(r) && !keeps_rate)
         synchronous_adapt_to_signs(r, is_rate_held(r) ? scaling_growth(r) : 1);

@@ -70,6 +70,25 @@ Test(vote_adamw, neighbors_share_a_word_and_a_tensor)
     tally_layout_close(&layout);
 }
 
+Test(vote_adamw, an_outlier_does_not_divide_itself_down)
+{
+    tally_layout layout = {0};
+    tally_rule rule;
+    tally_real g[D];
+
+    open_layout(&layout);
+    expect_ok(tally_rule_open(&rule, "vote_adamw:beta1=0", &layout));
+    for (uint64_t n = 1; n <= 500; n++) {
+        for (size_t i = 0; i < D; i++)
+            g[i] = n < 500 ? 1 : 1000;
+        expect_ok(tally_rule_propose(&rule, &(tally_step){.number = n}, all, g,
+                                     &(tally_view){0}));
+    }
+    cr_assert(fabs((double)g[0] / (1000 / sqrt(2)) - 1) < 0.01, "%g", (double)g[0]);
+    tally_rule_close(&rule);
+    tally_layout_close(&layout);
+}
+
 Test(vote_adamw, a_rank_adds_its_share_of_the_penalty_to_the_weights_that_decay)
 {
     tally_layout layout = {0};

@@ -101,7 +101,7 @@ class Vote(unittest.TestCase):
         moves = {i: abs(a - b) for i, (a, b) in enumerate(zip(before, after)) if a != b}
         self.assertEqual({i // WIDTH for i in moves} - set(range(10)), {RARE})
         for i in range(RARE * WIDTH, (RARE + 1) * WIDTH):
-            self.assertAlmostEqual(moves[i], 0.6 * 0.001, delta=1e-6)
+            self.assertAlmostEqual(moves[i], 0.001, delta=1e-6)
 
     def test_rows_depend_neither_on_buckets_nor_on_a_resume(self):
         for i, ranks in enumerate(("ranks=1", "ranks=3", "ranks=5,node=2", "ranks=5,node=2 --exchange.levels 1")):

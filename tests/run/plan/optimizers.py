@@ -26,7 +26,6 @@ def train(flags: str) -> Any:
 class Optimizers(unittest.TestCase):
     def test_each_member_learns(self) -> None:
         members = re.findall(r"(?m)^  (\w+) ", tally("info optimizer"))
-        members[members.index("vote_adamw")] += " --strategy vote"
         fixed = [name for name in members if "fixed defaults" in dry_run(f"{MLP} --optimizer {name}").stderr]
         self.assertIn("lion", members)
         self.assertEqual(fixed, ["lbfgs", "bfgs", "sr1", "third_order"])

@@ -47,7 +47,7 @@ class Rule(unittest.TestCase):
     def test_the_vote_has_the_recipe_of_all_reduce(self):
         def recipe(flags):
             options = plan(flags)
-            keys = re.sub(r"beta2=[\d.]+,", "", options["rule"].partition(":")[2])
+            keys = re.sub(r"(beta2|step)=[\d.]+,", "", options["rule"].partition(":")[2])
             return keys, *(options[name] for name in ("rate", "batch", "epochs", "warmup", "schedule"))
 
         for job in MLP, TABLE, f"{TABLE} --steps 2000", LORA:
