@@ -105,7 +105,7 @@ def test_unscaled_signs_are_averaged():
             apart.zero_grad()
             backward(apart, x)
             signs.append(matrices(apart))
-            assert signs[-1].abs().eq(1).all()
+            assert signs[-1].unique().tolist() == [-1, 0, 1]  # two voters tie often
             backward(together, x)
             torch.testing.assert_close(matrices(together), torch.stack(signs).mean(0))
 

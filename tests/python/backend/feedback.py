@@ -373,7 +373,7 @@ def test_gradients_keep_their_scale_and_tables_have_records():
     train(net, optimizer, range(3))
     optimizer.close()
     used = model[0].weight.grad[TOKENS[2].unique()]
-    assert model[1].weight.grad.abs().eq(1).all() and 0.2 < used.abs().mean() < 2 and not used.abs().eq(1).all()
+    assert model[1].weight.grad.unique().tolist() == [-1, 0, 1] and 0.2 < used.abs().mean() < 2 and not used.abs().eq(1).all()
     for run in folder / "run", folder / "run/tables":
         assert RANK > 0 or re.search('"exchange/bytes_sent/1","value":[1-9]', (run / "metrics.jsonl").read_text())
 

@@ -94,8 +94,8 @@ def masked_gradients():
 
 
 def test_the_exchange_of_numpy():
-    for strategy in STRATEGIES:
-        exchange = tally.Exchange({"w": (40, 30)}, strategy=strategy)
+    for strategy in "vote:tie=coin", "powersgd":  # a tie would give zero too
+        exchange = tally.Exchange({"w": (40, 30)}, exchange=strategy)
         for gradient in masked_gradients():
             assert np.array_equal(exchange.mean({"w": gradient})["w"] != 0, gradient != 0), strategy
         exchange.close()
