@@ -219,13 +219,14 @@ def test_a_run_resumes_on_the_other_device():
 
 
 def test_a_step_copies_only_its_messages():
+    """The ties of two voters add a bit to the reply."""
     for interface in *RUNNERS, *OTHERS:
         parts = create(interface, lambda: Dense(512), {"strategy": "vote"})
         train(parts, PLACES["GPU"], range(3))
         before, _ = counts()
         weights = train(parts, PLACES["GPU"], range(3, 5))
         copied = (counts()[0] - before) / 2 / len(weights)
-        assert 0.25 <= copied <= 0.4, f"{interface.__name__} copies {copied} bytes per weight"
+        assert 0.25 <= copied <= 0.4 + 1 / 8, f"{interface.__name__} copies {copied} bytes per weight"
 
 
 def test_the_memory_comes_from_pytorch_and_is_returned():

@@ -57,7 +57,7 @@ def test_exchange_takes_the_strategies_that_are_exchanges():
         assert_equal(mean_of(values, 3, strategy=name), mean_of(values, 3, exchange=name))
     assert_equal(mean_of(values, strategy="allreduce", compression="bf16"), mean_of(values, compression="bf16"))
     votes = mean_of(values, 5, strategy="vote")
-    assert_equal(abs(votes), 1)
+    assert np.unique(votes).tolist() == ([-1, 1] if SIZE % 2 else [-1, 0, 1])  # ties
     assert_equal(votes, mean_of(values, 5, exchange="vote"))
     assert (votes != votes[0]).any(), "no error feedback"
     plain = mean_of(values, 5, exchange="vote:feedback=0")
