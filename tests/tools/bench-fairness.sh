@@ -18,18 +18,18 @@ done
 
 # ---- recipes ----
 holds "{k: (x['optimizer'], x['replies'], x['final_loss']) for k, x in named.items()} == {'allreduce': ('adamw', 'full', None),
-    'fp16': ('adamw', 'compressed', None), 'sign': ('adamw', 'compressed', None), 'vote': ('signum', 'compressed', None)}" \
+    'fp16': ('adamw', 'compressed', None), 'sign': ('adamw', 'compressed', None), 'vote': ('vote_adamw', 'compressed', None)}" \
     train "${sim[@]}" --rounds 1 --compare allreduce,fp16,sign,vote
 expect 0 "differ in their optimizer" "$TALLY" bench train "${sim[@]}" --rounds 1 --target 0.2 --compare allreduce,vote
 "$TALLY" bench train "${sim[@]}" --rounds 1 --steps 2 --batch-size 8 --finish --compare allreduce,fp16,vote:batch=16,pdadmm \
     >"$work/out" 2>"$work/err"
-for part in "optimizer:.* signum in vote" "global batch:.* 32 in (allreduce, fp16|fp16, allreduce)" \
+for part in "optimizer:.* vote_adamw in vote" "global batch:.* 32 in (allreduce, fp16|fp16, allreduce)" \
     "global batch:.* 64 in vote" "global batch:.* the whole training set in pdadmm"; do
     grep -qE "$part" "$work/err" || fail "the warning lacks $part: $(<"$work/err")"
 done
 holds "len(rows) == 5 and len({$recipe for x in $every}) == 1" \
     train "${sim[@]}" --rounds 1 --epochs 1 --same-recipe --compare allreduce,topk,sign,diloco,async
-holds "named['vote']['optimizer'] == 'signum' and named['topk']['lr'] == 0.5 and {x['global_batch'] for x in $every} == {64}" \
+holds "named['vote']['optimizer'] == 'vote_adamw' and named['topk']['lr'] == 0.5 and {x['global_batch'] for x in $every} == {64}" \
     train "${sim[@]}" --rounds 1 --epochs 1 --batch-size 16 --same-recipe --compare vote,topk:lr=0.5
 holds "{k for k, x in named.items() if 'signs=true' in x['options']['rule']} == {'vote'} and named['allreduce']['lr'] == r['one_host']['lr'] and abs(named['vote']['lr'] / r['one_host']['lr'] - 1.5) < 0.05" \
     train "${sim[@]}" --rounds 1 --epochs 1 --optimizer muon --same-recipe --compare allreduce,vote
@@ -49,7 +49,7 @@ for topic in "train --compare vote,allreduce:lr=1e300 --target 0.1 --finish" "sc
     read -ra words <<<"$topic"
     "$TALLY" bench "${words[@]}" "${data[@]}" --hosts 2 --steps 4 --rounds 1 --html "$work/${words[0]}.html" \
         >"$work/out" 2>"$work/err" || fail "$topic: $(<"$work/err")"
-    for part in "final test accuracy" "global batch" busiest signum; do
+    for part in "final test accuracy" "global batch" busiest vote_adamw; do
         [ "$(grep -l "$part" "$work/out" "$work/${words[0]}.html" | wc -l)" -eq 2 ] || fail "$topic lacks $part"
     done
 done

@@ -17,7 +17,7 @@ identifiers() { grep -r --include=manifest.json --exclude-dir=checkpoints '^  "r
 holds "[(x['strategy'], x['hosts'], x['seeds']) for x in rows] == [(m, n, [1, 2]) for m in ('vote', 'half') for n in (2, 3)]" "${paper[@]}"
 cp out first.json
 grep -q "run 10 of 10" err || fail "no progress: $(<err)"
-grep -q "optimizer: signum in vote; adamw in half$" err || fail "no warning of the recipes: $(<err)"
+grep -q "optimizer: vote_adamw in vote; adamw in half$" err || fail "no warning of the recipes: $(<err)"
 [[ -s paper/report.html && -s paper/plots/final-loss-hosts.svg ]] || fail "no report: $(ls paper paper/plots)"
 "$TALLY" report paper --format markdown >again.md && grep -q "^| half | 3 | 2 |" again.md || fail "a later report lacks the name"
 "$TALLY" train job.ini --compression topk --compression.k 0.5 --hosts 2 --link 1gbit,50us --seed 2 --quiet --output alone || fail train

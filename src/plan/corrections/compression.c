@@ -5,7 +5,7 @@
 
 #include "base/option.h"
 #include "plan/exchange/form.h"
-#include "plan/recipe/recipe.h"
+#include "plan/recipe/sparse.h"
 
 #include <math.h>
 
@@ -88,20 +88,38 @@ static bool compensate_delay(recipe *r)
     return true;
 }
 
+/* With sparse input the vote has no error feedback, so its steps are those of plain signs.  But Adam moves a
+ * row by nearly the whole rate.  A row's momentum decays only in the steps that use the row, so the usual one
+ * would keep an old sign for many uses of a rare feature. */
+static void correct_row_votes(recipe *r)
+{
+    recipe_set(r, "rule.step", SIGN_SHARE,
+               "votes on sparse input have no error feedback");
+    recipe_set(r, "rule.embedding_ratio", 1 / SIGN_SHARE,
+               "a row moves only when it is used");
+    recipe_set(r, "rule.beta1", 0.5,
+               "the momentum of a row decays only when it is used");
+}
+
 /* Adam shortens its steps when the mean gradient oscillates.  The more voters there are, the less of that
  * each sees within its own noise.  Like the compressors below, a voter has a lead. */
 static void correct_vote(recipe *r)
 {
-    const double voters = recipe_clamp(plan_count_senders(r), 4, 64);
+    const double voters = recipe_clamp(plan_count_senders(r), 8, 64);
 
     recipe_set(r, "rule.step", sqrt(sqrt(4 / voters)),
-               "(4 / voters)^0.25, from 0.5 to 1");
+               "(4 / voters)^0.25, for 8 to 64 voters");
     if (r->learns_attention) recipe_set_embedding_ratio(r, FEEDBACK_EMBEDDING_RATIO);
 }
 
 void compression_correct_optimizer(recipe *r)
 {
-    if (plan_votes(r) && plan_votes_on_adam_updates(r)) correct_vote(r);
+    if (plan_votes(r) && plan_votes_on_adam_updates(r)) {
+        if (sparse_applies(r))
+            correct_row_votes(r);
+        else
+            correct_vote(r);
+    }
     if (r->has[CAP_signs_only] || r->has[CAP_sign_updates]) return;
     const bool has_lead = !r->has[CAP_momentum_correction] && compensate_delay(r);
 

@@ -124,6 +124,8 @@ class Row:
         options = {**self.words, "rate": float((self if has_own_rate else base).options["rate"]), "output": self.folder(interface)}
         if interface == "dist_optimizer" and self.is_exchange and member(self.options["rule"]) == "adamw":
             options["optimizer"] = "adamw"  # tests/api/dist_optimizer checks that C's default for plain gradients is SGD
+        if takes_steps and member(self.options["rule"]) == "vote_adamw":
+            options["optimizer"] = "vote_adamw"  # a program's default is Signum, for which its learning rate is meant
         return interface, options
 
     def faults(self, interface, takes_steps):

@@ -94,7 +94,7 @@ class Vote(unittest.TestCase):
         self.assertLess(rows["bytes_sent_per_rank_per_step"], whole["bytes_sent_per_rank_per_step"] / 20)
 
     def test_a_row_moves_only_when_it_is_used(self):
-        run(f"{VOTE} --epochs 1 --lr 0.001 --optimizer.decay 0 --schedule constant --warmup 0 --comm sim:ranks=4 --output moved")
+        run(f"{VOTE} --epochs 1 --lr 0.001 --optimizer.decay 0 --optimizer.step 1 --schedule constant --warmup 0 --comm sim:ranks=4 --output moved")
         saved = read_tensors(max(Path("moved/checkpoints").glob("step-*")) / "weights.safetensors")
         before = array("f", read_tensors("bert/model.safetensors")[TABLE][1])
         after = next(array("f", values) for shape, values in saved.values() if shape == [TOKENS, WIDTH])
