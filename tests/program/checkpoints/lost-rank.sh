@@ -77,7 +77,7 @@ method() {
 }
 
 feedback='error feedback \(error'
-method exact "--strategy vote" 'reset on rank 1: momentum \(m\), error feedback \(residual, scale\)$' 'reset on ranks 4-5: momentum \(m\), error feedback'
+method exact "--strategy vote" 'reset on rank 1: momentum \(m, v\), error feedback \(residual, scale\)$' 'reset on ranks 4-5: momentum \(m, v\), error feedback'
 method exact,full "--strategy vote --optimizer signum" 'reset on rank 1: momentum \(m\)$' 'reset on ranks 4-5: momentum \(m\)$'
 method exact "--compression topk" "reset on rank 1: .*$feedback" "reset on ranks 4-5: .*$feedback"
 method exact "--exchange powersgd" "reset on rank 1: $feedback" "reset on ranks 4-5: $feedback"

@@ -23,8 +23,8 @@ for strategy in "" "--strategy vote" "--strategy powersgd" "--strategy async" "-
         fail "$strategy: the loss went from $before to $after: $(tail -n 2 err)"
 done
 
-"$TALLY" train --model base --adapter lora "${rows[@]}" --strategy vote --dry-run 2>/dev/null | grep -qx 'lr = 0.0006' ||
-    fail "a vote on an adapter lacks 1.5 times the adapter's learning rate"
+"$TALLY" train --model base --adapter lora "${rows[@]}" --strategy vote --dry-run 2>/dev/null | grep -qx 'lr = 0.0004' ||
+    fail "a vote on an adapter lacks the adapter's learning rate"
 
 # ---- a new run takes the fast precision ----
 expect 0 "precision auto: " "$TALLY" train --model base "${rows[@]}" --steps 1
