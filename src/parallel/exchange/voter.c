@@ -82,12 +82,17 @@ static double vote_size(const voter *v, double feedback, double ranks)
 }
 
 /* If noise dominates their values, the majority of n voters amplifies their mean vote by about
- * sqrt(2 n / pi).  The sum of a host's ranks amplifies it alike. */
+ * sqrt(2 n / pi).  The sum of a host's ranks amplifies it alike.
+ *
+ * With the short lead of a momentum, the voters partly vote in step.  That gain is empirical, and the
+ * learning rate of a program's stored state depends on it. */
 double voter_gain(const voter *v)
 {
     const double n = v->x->comm->size, odd = 2 * ceil(n / 2) - 1;
 
     if (!(v->vote_size > 0)) return 1;
+    if (v->input == &inputs[MOMENTUM])
+        return fmax(1.125 * v->feedback, 1) * pow(8 / n, 0.25);
     return v->common_size / sqrt((2 * odd + 1) / M_PI);
 }
 
@@ -215,6 +220,7 @@ tally_status voter_open(voter *v, tally_exchange *x, bool wants_hosts, double fe
     TALLY_TRY(two_level_open(&v->levels, x->comm, wants_hosts));
     if (!(feedback > 0)) return tally_state_open(&x->state, verdict_only, x->layout);
     TALLY_TRY(find_input(input ? input : inputs[MOMENTUM].name, &v->input));
+    v->feedback = feedback;
     v->vote_size = vote_size(v, feedback, v->levels.host.size);
     v->common_size =
         vote_size(v, feedback, (double)x->comm->size / v->levels.peers.size);

@@ -18,6 +18,7 @@ typedef struct voter {
     tally_exchange *x;
     size_t first;       /* the coordinates before it have no ballot */
     two_level levels;   /* flat: the rank is a voter by itself */
+    double feedback;    /* the exchange's key */
     double vote_size;   /* 0: no error feedback */
     double common_size; /* that of a host with the mean number of ranks */
     const struct voter_input *input;
