@@ -44,6 +44,7 @@ METHODS = {
     "top-k": Method({"compression": "topk:k=0.01"}, 0.01 * (4 + 17 / 8), FOUR_BITS, 10),  # an index has about 17 bits
     "vote": Method({"exchange": "vote"}, 1 / 8, 1 / 8, 25),
 }
+GET_GRADIENTS = "Exchange", "Hook", "runner", "sync.h"  # under the vote; the others pass weights or updates
 TOLERANCE = 1.1  # against the formula, and between the interfaces
 
 
@@ -187,14 +188,23 @@ def check_all_purposes():
     return passed
 
 
+def expected(layout, name, interface):
+    """A program's vote on gradients gives zero for a tie of 2 to 8 voters, which takes a second bit in the reply."""
+    method = METHODS[name]
+    if name == "vote" and interface in GET_GRADIENTS and sum(layout.sizes) in (2, 4, 6, 8):
+        method = method._replace(reply=2 / 8)
+    return method.formula(len(layout.sizes))
+
+
 def faults(layout, name, row):
     hosts, method = len(layout.sizes), METHODS[name]
-    low, high, formula = min(row.values()), max(row.values()), method.formula(hosts)
-    if not formula / TOLERANCE <= low <= high <= formula * TOLERANCE:
+    ratios = [sent / expected(layout, name, interface) for interface, sent in row.items()]
+    low, high = min(ratios), max(ratios)
+    if not 1 / TOLERANCE <= low <= high <= TOLERANCE:
         yield "the bytes are not those of the formula"
     if high > TOLERANCE * low:
         yield "the interfaces disagree"
-    if hosts == 64 and method.saving > 1 and high * method.saving > METHODS["fp32"].formula(hosts):
+    if hosts == 64 and method.saving > 1 and max(row.values()) * method.saving > METHODS["fp32"].formula(hosts):
         yield f"more than 1/{method.saving} of fp32"
 
 
