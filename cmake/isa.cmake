@@ -27,9 +27,10 @@ set(isa_names tally_activation_forward tally_activation_backward
   tally_dense_open tally_dense_scale tally_dense_times tally_dense_row tally_dense_direction
   tally_multiplicative_start tally_multiplicative_walk tally_multiplicative_scale admm_loops_table stage_quantizer_kernels
   tally_random_run tally_codec_coins tally_pack_codes tally_unpack_codes tally_code_beyond)
+tally_sources(kernels kernels/device/kernel)
+list(APPEND isa_sources ${kernels})
 set(kernels)
 tally_family(kernels src/kernels/device kernels.def)
-list(APPEND isa_sources ${kernels})
 list(TRANSFORM kernels REPLACE ".*/(.*)\\.c" "kernel_\\1")
 list(APPEND isa_names ${kernels})
 set(families op precision rule layer loss codec quantized)

@@ -148,8 +148,8 @@ TALLY_API tally_status tally_sync_set_type(tally_sync *s, size_t i,
  *           NULL: the default stream.  A call queues its work there, and returns when that is
  *           done.  complete uses the stream of summarize.
  *
- * The vote and scaled signs keep their error feedback on the GPU, and copy only their messages.
- * Other methods copy the gradient to the host.  Results and saved states have the same bits as with
+ * The vote, PowerSGD, and the mean under the compressors bf16, fp16, qsgd, sign, topk and chunk_topk keep their error
+ * feedback on the GPU, and copy only their messages.  Other methods copy the gradient to the host.  Results and saved states have the same bits as with
  * tensors in host memory, so ranks may use either, and may change between steps.
  *
  * The first pointer loads the CUDA driver and NVRTC, compiles the kernels, and compares their

@@ -353,14 +353,15 @@ tally_status tally_sync_begin(tally_sync *s, double rate, tally_real **g)
 tally_status sync_open_on_device(tally_sync *s)
 {
     if (s->on_device.device) return TALLY_OK;
-    return device_exchange_open(&s->on_device, &s->gradient, s->device);
+    s->on_device = (device_exchange){&s->gradient, s->device};
+    return device_exchange_open(&s->on_device);
 }
 
 tally_status sync_begin_on_device(tally_sync *s, double rate)
 {
     TALLY_TRY(sync_prepare_step(s));
     TALLY_TRY(sync_open_on_device(s));
-    if (!s->on_device.method->has_kernels) TALLY_TRY(open_buffer(s));
+    if (device_exchange_needs_buffer(&s->on_device)) TALLY_TRY(open_buffer(s));
     const double began = tally_now(s->comm);
 
     TALLY_TRY(device_exchange_begin(&s->on_device, round_of(s), rate));

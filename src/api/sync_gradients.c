@@ -189,11 +189,9 @@ tally_status sync_send(tally_sync *s, double rate, size_t count)
     return TALLY_OK;
 }
 
-/* Sends what is left: zeros if the result is not wanted. */
-static tally_status exchange(tally_sync *s, double rate, bool is_wanted, bool is_table)
+/* Adds what is left: zeros if the result is not wanted. */
+static tally_status add_rest(tally_sync *s, double rate, bool is_wanted, bool is_table)
 {
-    const double begin = tally_now(s->comm);
-
     if (!s->in_step) TALLY_TRY(sync_begin_on_device(s, rate));
     for (size_t i = s->layout.count; i-- > 0;) {
         /* Where a vote outvotes a gradient that is not finite, the mean of a table omits it. */
@@ -202,6 +200,14 @@ static tally_status exchange(tally_sync *s, double rate, bool is_wanted, bool is
         if (!s->ready[i]) TALLY_TRY(add(s, i, omits));
     }
     s->zeros.is_discarded = !is_wanted;
+    return TALLY_OK;
+}
+
+static tally_status exchange(tally_sync *s, double rate, bool is_wanted, bool is_table)
+{
+    const double begin = tally_now(s->comm);
+
+    TALLY_TRY(add_rest(s, rate, is_wanted, is_table));
     TALLY_TRY(device_exchange_finish(&s->on_device));
     return sync_end_step(s, fmax(begin, s->began));
 }
@@ -239,6 +245,7 @@ static double update_means(tally_sync *s, const double *all)
  * over that of the squares.  These are of values around 1, or they might not fit a float. */
 static tally_status like_signs(tally_sync *s, size_t i, double *factor)
 {
+    TALLY_TRY(device_exchange_expand(&s->on_device));
     const device_result r = s->on_device.result;
     const tally_span span = s->layout.tensors[i].span;
     device_tensor result = {span, r.values + span.first, NULL, 1, DEVICE_REAL};
@@ -303,12 +310,12 @@ static tally_status store_results(tally_sync *s, const double *all,
     return sync_passes_clear(&s->passes, &s->exchange, &s->on_device.state, s->step);
 }
 
-/* The same factor for all tensors, times the result or else times 1. */
-static tally_status store_all(tally_sync *s, double factor, bool has_result)
+/* All inputs, with the same factor. */
+static const device_tensor *scaled_inputs(tally_sync *s, double factor)
 {
     for (size_t i = 0; i < s->layout.count; i++)
         s->work.tensors[i] = sync_tensor(s, i, factor);
-    return device_exchange_store(&s->on_device, s->work.tensors, has_result);
+    return s->work.tensors;
 }
 
 /* ---- a step ---- */
@@ -321,7 +328,7 @@ static tally_status drop(tally_sync *s, double rate, bool has_sent, bool has_ove
                                                 : SYNC_NOTHING_SENT);
     if (!has_overflowed) return TALLY_OK;
     TALLY_TRY(sync_open_on_device(s));
-    return store_all(s, (double)NAN, false);
+    return device_exchange_store(&s->on_device, scaled_inputs(s, (double)NAN), false);
 }
 
 /* A step whose results are the exchange's own.  The inputs have been measured. */
@@ -331,8 +338,11 @@ static tally_status reduce_plainly(tally_sync *s, double rate, double scale)
     TALLY_TRY(sync_open_on_device(s));
     if (!s->in_step && !(scale < 1 || scale > 1) && sync_can_reduce_in_place(s))
         return sync_reduce_in_place(s, rate);
-    TALLY_TRY(exchange(s, rate, true, false));
-    return store_all(s, scale, true);
+    const double begin = tally_now(s->comm);
+
+    TALLY_TRY(add_rest(s, rate, true, false));
+    TALLY_TRY(device_exchange_finish_into(&s->on_device, scaled_inputs(s, scale)));
+    return sync_end_step(s, fmax(begin, s->began));
 }
 
 /* Lists in s->work.spans the tensors with a state that no rank has used. */

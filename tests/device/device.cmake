@@ -3,8 +3,8 @@
 # ---- the stand-in driver: see stand_in/stand_in.h ----
 
 set(stand_in ${CMAKE_CURRENT_BINARY_DIR}/stand-in)
-set(kernel_sources)
-tally_family(kernel_sources ../src/kernels/device kernels.def)
+tally_sources(kernel_sources kernels/device/kernel)
+list(TRANSFORM kernel_sources PREPEND ${PROJECT_SOURCE_DIR}/)
 add_library(stand_in_cuda SHARED device/stand_in/driver.c device/stand_in/memory.c device/stand_in/work.c
   ${kernel_sources})
 add_library(stand_in_nvrtc SHARED device/stand_in/nvrtc.c)

@@ -29,8 +29,8 @@ static device_kernel wrong_kernel;
 static tally_status run_too_few(device *d, device_kernel kernel, const void *arguments,
                                 size_t items)
 {
-    return right_ops->run(d, kernel, arguments,
-                          items - (kernel == wrong_kernel && items > 1));
+    items -= kernel == wrong_kernel;
+    return items ? right_ops->run(d, kernel, arguments, items) : TALLY_OK;
 }
 
 Test(device_kernels, the_comparison_names_a_kernel_that_differs)

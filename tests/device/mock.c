@@ -23,7 +23,7 @@ typedef struct work {
     const void *from;
     size_t count; /* bytes or items */
     device_kernel kernel;
-    alignas(16) char arguments[128];
+    alignas(16) char arguments[256];
 } work;
 
 typedef struct mock {

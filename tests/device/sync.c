@@ -15,44 +15,89 @@
 enum { MAX_RANKS = 5, STEPS = 25, RESTORE_STEP = 9 };
 
 /* A table, a tensor within a word, an empty one, and long ones of each type. */
-static loop_model mixed_model(const char *option, const char *value)
+static loop_model mixed_model(const char *const options[4])
 {
     return (loop_model){
-        .options = {option,              value, "bucket",    "8"               },
-        .shapes = { {70, 33},           {1, 5},          {0, 3},    {41, 53},            {29, 67}, {7, 31}},
-        .types = { TALLY_SYNC_FLOAT32, TALLY_SYNC_FLOAT16,        TALLY_SYNC_FLOAT32,
-                    TALLY_SYNC_BFLOAT16, TALLY_SYNC_FLOAT16, TALLY_SYNC_FLOAT64}
+        .options = {"bucket",           "8",                options[0],         options[1], options[2],         options[3]        },
+        .shapes = {{70, 33},           {1, 5},             {0, 3},             {41, 53},   {29, 67},           {7, 31}           },
+        .types = {TALLY_SYNC_FLOAT32, TALLY_SYNC_FLOAT16, TALLY_SYNC_FLOAT32,
+                    TALLY_SYNC_BFLOAT16,                                                    TALLY_SYNC_FLOAT16, TALLY_SYNC_FLOAT64}
     };
 }
 
 typedef struct method {
-    const char *option, *value, *comm;
+    const char *options[4], *comm;
     tally_sync_result kind;
-    const device_method *expected;
+    const device_method *expected; /* on the mock */
 } method;
 
+#define EIGHT_BITS "qsgd:levels=127,norm=inf"
+
 static const method methods[] = {
-    {"strategy",    "vote",                               "sim:ranks=2",        TALLY_SYNC_SCALED_SIGNS, &device_method_vote  },
-    {"exchange",    "vote:form=sharded",                  "sim:ranks=3",        TALLY_SYNC_SIGNS,
-     &device_method_vote                                                                                                      },
-    {"exchange",    "vote:feedback=0,zero=skip,tie=zero", "sim:ranks=4",        TALLY_SYNC_SIGNS,
-     &device_method_vote                                                                                                      },
-    {"exchange",    "vote:zero=plus,tie=previous",        "sim:ranks=2",        TALLY_SYNC_SIGNS,
-     &device_method_vote                                                                                                      },
-    {"compression", "sign:block=64",                      "sim:ranks=2",        TALLY_SYNC_MEAN,
-     &device_method_scaled_signs                                                                                              },
-    {"compression", "sign:block=16",                      "sim:ranks=3",        TALLY_SYNC_SIGNS,
-     &device_method_scaled_signs                                                                                              },
-    {"compression", "sign:block=33",                      "sim:ranks=5",        TALLY_SYNC_MEAN,
-     &device_method_scaled_signs                                                                                              },
-    {"compression", "sign",                               "sim:ranks=1",        TALLY_SYNC_MEAN,
-     &device_method_scaled_signs                                                                                              },
-    {"strategy",    "vote",                               "sim:ranks=4,node=2", TALLY_SYNC_SCALED_SIGNS,
-     &device_method_staged                                                                                                    },
-    {"strategy",    "allreduce",                          "sim:ranks=2",        TALLY_SYNC_MEAN,         &device_method_staged},
-    {"strategy",    "powersgd",                           "sim:ranks=2",        TALLY_SYNC_MEAN,         &device_method_staged},
-    {"compression", "topk:k=0.1",                         "sim:ranks=2",        TALLY_SYNC_SIGNS,
-     &device_method_staged                                                                                                    },
+    {{"strategy", "vote"},                                                              "sim:ranks=2", TALLY_SYNC_SCALED_SIGNS, &device_method_vote    },
+    {{"exchange", "vote:form=sharded"},
+     "sim:ranks=3",                                                                                    TALLY_SYNC_SIGNS,
+     &device_method_vote                                                                                                                               },
+    {{"exchange", "vote:feedback=0,zero=skip,tie=zero"},
+     "sim:ranks=4",                                                                                    TALLY_SYNC_SIGNS,
+     &device_method_vote                                                                                                                               },
+    {{"exchange", "vote:zero=plus,tie=previous"},
+     "sim:ranks=2",                                                                                    TALLY_SYNC_SIGNS,
+     &device_method_vote                                                                                                                               },
+    {{"compression", "sign:block=64"},
+     "sim:ranks=2",                                                                                    TALLY_SYNC_MEAN,
+     &device_method_gather                                                                                                                             },
+    {{"compression", "sign:block=16"},
+     "sim:ranks=3",                                                                                    TALLY_SYNC_SIGNS,
+     &device_method_gather                                                                                                                             },
+    {{"compression", "sign:block=33,scale=norm"},
+     "sim:ranks=5",                                                                                    TALLY_SYNC_MEAN,
+     &device_method_gather                                                                                                                             },
+    {{"compression", "sign"},                                                           "sim:ranks=1", TALLY_SYNC_MEAN,         &device_method_gather  },
+    {{"strategy", "vote"},
+     "sim:ranks=4,node=2",                                                                             TALLY_SYNC_SCALED_SIGNS,
+     &device_method_staged                                                                                                                             },
+    {{"strategy", "allreduce"},                                                         "sim:ranks=2", TALLY_SYNC_MEAN,         &device_method_staged  },
+    {{"strategy", "powersgd"},                                                          "sim:ranks=2", TALLY_SYNC_MEAN,         &device_method_powersgd},
+    {{"compression", "ternary"},
+     "sim:ranks=2",                                                                                    TALLY_SYNC_SIGNS,
+     &device_method_staged                                                                                                                             },
+    {{"exchange", "powersgd:rank=7,warm=false"},
+     "sim:ranks=3",                                                                                    TALLY_SYNC_SIGNS,
+     &device_method_powersgd                                                                                                                           },
+    {{"compression", "bf16"},                                                           "sim:ranks=2", TALLY_SYNC_SIGNS,        &device_method_halves  },
+    {{"compression", "fp16"},                                                           "sim:ranks=3", TALLY_SYNC_MEAN,         &device_method_halves  },
+    {{"compression", "bf16", "exchange", "gather:form=sharded,back=full,memory=error"},
+     "sim:ranks=3",                                                                                    TALLY_SYNC_MEAN,
+     &device_method_gather                                                                                                                             },
+    {{"compression", EIGHT_BITS},
+     "sim:ranks=2",                                                                                    TALLY_SYNC_MEAN,
+     &device_method_gather                                                                                                                             },
+    {{"compression", EIGHT_BITS},
+     "sim:ranks=3",                                                                                    TALLY_SYNC_MEAN,
+     &device_method_gather                                                                                                                             },
+    {{"compression", "qsgd:levels=3,bucket=100"},
+     "sim:ranks=5",                                                                                    TALLY_SYNC_MEAN,
+     &device_method_gather                                                                                                                             },
+    {{"compression", "topk:k=0.1"},
+     "sim:ranks=2",                                                                                    TALLY_SYNC_SIGNS,
+     &device_method_gather                                                                                                                             },
+    {{"compression", "topk:k=0.005", "exchange", "gather:form=sharded,back=auto"},
+     "sim:ranks=3",                                                                                    TALLY_SYNC_MEAN,
+     &device_method_gather                                                                                                                             },
+    {{"compression", "topk:k=0.9", "exchange", "gather:back=coded,decay=0.9"},
+     "sim:ranks=3",                                                                                    TALLY_SYNC_MEAN,
+     &device_method_gather                                                                                                                             },
+    {{"compression", "chunk_topk"},
+     "sim:ranks=3",                                                                                    TALLY_SYNC_MEAN,
+     &device_method_gather                                                                                                                             },
+    {{"compression", "chunk_topk:chunk=100,values=sigma,indices=plain"},
+     "sim:ranks=2",                                                                                    TALLY_SYNC_MEAN,
+     &device_method_gather                                                                                                                             },
+    {{"compression", "chunk_topk:chunk=5000,values=fp32", "exchange",
+      "gather:form=sharded"},
+     "sim:ranks=2",                                                                                    TALLY_SYNC_MEAN,
+     &device_method_gather                                                                                                                             },
 };
 
 enum { METHODS = sizeof methods / sizeof *methods };
@@ -146,7 +191,9 @@ static tally_status take_steps(loop *l, history *h)
             TALLY_TRY(take_pass(l, h, step, pass));
         tally_sync_optimizer_step(l->sync);
     }
-    cr_expect(l->sync->on_device.method == h->method->expected, "%s", h->method->value);
+    if (l->is_on_device && h->steps)
+        cr_expect(l->sync->on_device.method == h->method->expected, "%s",
+                  h->method->options[1]);
     TALLY_TRY(tally_sync_save(l->sync, &state, &bytes));
     h->hashes[rank] = XXH3_64bits_withSeed(state, bytes, h->hashes[rank]);
     return TALLY_OK;
@@ -155,7 +202,7 @@ static tally_status take_steps(loop *l, history *h)
 static tally_status run_history(tally_comm *c, void *context)
 {
     history *h = context;
-    const loop_model model = mixed_model(h->method->option, h->method->value);
+    const loop_model model = mixed_model(h->method->options);
     loop l;
     tally_status status =
         loop_open(&l, c, &model,
@@ -179,7 +226,7 @@ Test(device_sync, host_mock_and_mixed_ranks_give_equal_bits_also_after_a_restore
             expect_ok(tally_launch(m->comm, run_history, &other));
             cr_expect(other.records[0].copied > 0);
             cr_expect(memcmp(host.hashes, other.hashes, sizeof host.hashes) == 0,
-                      "%s on %s, placement %d", m->value, m->comm, (int)p);
+                      "%s on %s, placement %d", m->options[1], m->comm, (int)p);
         }
     }
 }
@@ -187,19 +234,21 @@ Test(device_sync, host_mock_and_mixed_ranks_give_equal_bits_also_after_a_restore
 /* One method of each kind.  The long form gets as far as a switch between two passes, and a restore. */
 Test(device_failures, each_call_that_fails_ends_the_job_with_its_message)
 {
-    static const size_t chosen[] = {0, 5, 11};
+    static const size_t chosen[] = {0, 5, 10, 11, 14};
     const int steps = getenv("TALLY_TEST_FULL") ? RESTORE_STEP + 1 : 3;
 
     for (size_t k = 0; k < sizeof chosen / sizeof *chosen; k++) {
         const method *m = &methods[chosen[k]];
-        history whole = {m, MIXED_RANKS, steps};
+        history opening = {m, MIXED_RANKS, 0}, whole = {m, MIXED_RANKS, steps};
 
+        expect_ok(tally_launch(m->comm, run_history, &opening));
         expect_ok(tally_launch(m->comm, run_history, &whole));
-        for (size_t call = 1; call <= whole.records[0].calls; call++) {
+        for (size_t call = k ? opening.records[0].calls : 1;
+             call <= whole.records[0].calls; call++) {
             history h = {m, MIXED_RANKS, whole.steps, .records[0].fails_at = call};
 
             cr_assert(tally_launch(m->comm, run_history, &h) == TALLY_UNSUPPORTED,
-                      "%s, call %zu: %s", m->value, call, tally_error_sentence());
+                      "%s, call %zu: %s", m->options[1], call, tally_error_sentence());
             cr_assert(strstr(tally_error_sentence(), "of the mock fails") ||
                           strstr(tally_error_sentence(), "has failed: close it"),
                       "%s", tally_error_sentence());
@@ -207,7 +256,7 @@ Test(device_failures, each_call_that_fails_ends_the_job_with_its_message)
     }
 }
 
-/* ---- against begin and finish, which use neither the tensors' types nor the kernels of scaled signs ---- */
+/* ---- against begin and finish, which use neither the tensors' types nor the compressors' kernels ---- */
 
 static tally_status compare_step(loop *ours, loop *judge, int step)
 {
@@ -229,7 +278,7 @@ static tally_status compare_step(loop *ours, loop *judge, int step)
             if (loop_get(ours, t, i) != loop_get(judge, t, i))
                 return TALLY_FAIL(
                     MISMATCH, "%s, step %d: value %zu of tensor %zu is %g, expected %g",
-                    ours->model->options[1], step, i, t, loop_get(ours, t, i),
+                    ours->model->options[3], step, i, t, loop_get(ours, t, i),
                     loop_get(judge, t, i));
         }
     return TALLY_OK;
@@ -238,12 +287,13 @@ static tally_status compare_step(loop *ours, loop *judge, int step)
 static tally_status compare_with_flat_vector(tally_comm *c, void *context)
 {
     const method *m = context;
-    loop_model model = mixed_model(m->option, m->value);
+    loop_model model = mixed_model(m->options);
     mock_record record = {0};
     loop ours, judge;
 
-    model.options[3] = "64"; /* a message has several units */
+    model.options[1] = "64"; /* a message has several units */
     model.shapes[3][0] = 601;
+    model.shapes[4][1] = 613; /* and a matrix has several tiles and bands */
     TALLY_TRY(loop_open(&ours, c, &model, mock_open(&record)));
     TALLY_TRY(loop_open(&judge, c, &model, NULL));
     for (int step = 0; step < 4; step++)
@@ -285,7 +335,7 @@ static tally_status send_one_by_one(loop *l, bool overwrites)
 static tally_status compare_with_overwritten(tally_comm *c, void *context)
 {
     const method *m = context;
-    const loop_model model = mixed_model(m->option, m->value);
+    const loop_model model = mixed_model(m->options);
     mock_record record = {0};
     loop kept, changed;
 
@@ -293,7 +343,7 @@ static tally_status compare_with_overwritten(tally_comm *c, void *context)
     TALLY_TRY(loop_open(&changed, c, &model, mock_open(&record)));
     TALLY_TRY(send_one_by_one(&kept, false));
     TALLY_TRY(send_one_by_one(&changed, true));
-    cr_expect(memcmp(kept.here, changed.here, kept.bytes) == 0, "%s", m->value);
+    cr_expect(memcmp(kept.here, changed.here, kept.bytes) == 0, "%s", m->options[1]);
     loop_close(&changed);
     loop_close(&kept);
     return TALLY_OK;
@@ -301,7 +351,7 @@ static tally_status compare_with_overwritten(tally_comm *c, void *context)
 
 Test(device_sync, a_program_may_reuse_a_tensor_that_it_has_sent)
 {
-    static const size_t chosen[] = {0, 5, 9};
+    static const size_t chosen[] = {0, 5, 9, 13, 17};
 
     for (size_t k = 0; k < sizeof chosen / sizeof *chosen; k++)
         expect_ok(tally_launch(methods[chosen[k]].comm, compare_with_overwritten,
@@ -361,11 +411,64 @@ Test(device_sync, the_vote_copies_only_bits_and_holds_little_beside_its_residual
     expect_ok(tally_launch("sim:ranks=2", count_bytes, &(bool){true}));
 }
 
+/* A rank's messages are those that it sends and receives. */
+static tally_status compare_copies_with_messages(tally_comm *c, void *context)
+{
+    const method *m = context;
+    const loop_model model = {
+        .options = {m->options[0], m->options[1]},
+        .shapes = { {400, 784}, {1, 400}, {400, 400}, {1, 400}, {300, 400}, {1, 300}}
+    };
+    const tally_traffic *traffic = &c->traffic[TALLY_EXCHANGE];
+    mock_record record = {0};
+    double ratio = 0;
+    loop l;
+
+    TALLY_TRY(loop_open(&l, c, &model, mock_open(&record)));
+    for (uint64_t step = 0; step < 2; step++) {
+        const uint64_t before = traffic->bytes_sent + traffic->bytes_received;
+
+        loop_fill(&l, step, 1);
+        replace_zeros(&l);
+        TALLY_TRY(loop_upload(&l));
+        record.copied = 0;
+        TALLY_TRY(loop_reduce(&l, 0));
+        ratio = (double)record.copied /
+                (double)(traffic->bytes_sent + traffic->bytes_received - before);
+    }
+    const double held = (double)(record.most_held - 2 * l.bytes) /
+                        (double)tally_sync_layout(l.sync)->length;
+
+    cr_expect(ratio > 0.5 && ratio <= 1.2, "%s on %s: %g", m->options[1], m->comm,
+              ratio);
+    if (c->rank == 0)
+        printf(
+            "%s on %s: %.3f times the messages are copied, and %.2f bytes per weight held\n",
+            m->options[1], m->comm, ratio, held);
+    loop_close(&l);
+    return TALLY_OK;
+}
+
+Test(device_sync, the_other_methods_copy_only_their_messages)
+{
+    static const method chosen[] = {
+        {{"strategy", "allreduce"}},      {{"strategy", "powersgd"}},
+        {{"compression", "bf16"}},        {{"compression", EIGHT_BITS}},
+        {{"compression", "topk:k=0.01"}}, {{"compression", "chunk_topk"}}};
+
+    for (size_t k = 0; k < 2 * sizeof chosen / sizeof *chosen; k++) {
+        method m = chosen[k / 2];
+
+        m.comm = k % 2 ? "sim:ranks=3" : "sim:ranks=2";
+        expect_ok(tally_launch(m.comm, compare_copies_with_messages, &m));
+    }
+}
+
 /* ---- mistakes of a program ---- */
 
 static tally_status make_mistakes(tally_comm *c, void *)
 {
-    const loop_model model = mixed_model("strategy", "vote");
+    const loop_model model = mixed_model(methods[0].options);
     mock_record record = {0};
     loop l;
 

@@ -19,6 +19,10 @@ enum { WORD_VECTORS = WORD / TALLY_LANES, OWN_VALUES = BLOCK / THREADS };
 
 #define OWN_BLOCK(name) alignas(64) tally_real name[OWN_VALUES]
 
+/* For this thread's share of `count` values in memory. */
+// NOLINTNEXTLINE(bugprone-macro-parentheses): it declares i
+#define EACH_OF_THREAD(i, count) for (size_t i = THREAD; i < (count); i += THREADS)
+
 /* The coordinates of the items [first, end) of a span. */
 INLINE tally_span span_of_items(tally_span all, size_t first, size_t end)
 {
@@ -35,17 +39,17 @@ INLINE void clear_block(tally_real *own)
         own[k] = 0;
 }
 
-/* Adds the second half of a word to the first until one value is left, which is the same order for
- * any number of lanes.  Overwrites the word. */
-INLINE tally_real sum_word(tally_lanes word[WORD_VECTORS])
+/* Adds the second half of the values to the first until one is left, which is the same order for any number
+ * of lanes.  Overwrites the vectors, whose number is a constant power of 2. */
+INLINE tally_real sum_vectors(tally_lanes *vectors, size_t count)
 {
     UNROLLED
-    for (size_t half = WORD_VECTORS / 2; half > 0; half /= 2) {
+    for (size_t half = count / 2; half > 0; half /= 2) {
         UNROLLED
         for (size_t k = 0; k < half; k++)
-            word[k] += word[k + half];
+            vectors[k] += vectors[k + half];
     }
-    return lanes_sum(word[0]);
+    return lanes_sum(vectors[0]);
 }
 
 /* One bit for each value of a word, set where the comparison held. */

@@ -60,6 +60,14 @@ tally_status device_finish(device *d, tally_status status)
     return status;
 }
 
+tally_status device_add(device *d, tally_span span, const tally_real *x,
+                        tally_real factor, const tally_real *y, tally_real *to)
+{
+    const combine_arguments a = {span, NULL, to, x, y, 1, factor, 1};
+
+    return device_run(d, KERNEL_combine, &a, device_items(span));
+}
+
 const char *device_kernel_name(device_kernel kernel)
 {
     static const char *const names[] = {

@@ -104,11 +104,15 @@ tally_status device_finish(device *d, tally_status status);
 const char *device_kernel_name(device_kernel kernel);
 size_t device_argument_bytes(device_kernel kernel);
 
-/* The items of load, store and sign_feedback. */
+/* The items of a kernel that has a span. */
 static inline size_t device_items(tally_span span)
 {
     return (span.count + KERNEL_ITEM_VALUES - 1) / KERNEL_ITEM_VALUES;
 }
+
+/* to <- x + factor y on a span of flat vectors, which may be the same.  x may be NULL. */
+tally_status device_add(device *d, tally_span span, const tally_real *x,
+                        tally_real factor, const tally_real *y, tally_real *to);
 
 /* ---- conformance.c ---- */
 

@@ -6,14 +6,14 @@
  * NaN is.  All pointers are to the memory of the device that runs it.
  *
  * The weights of a model are numbered by coordinates.  Flat vectors and bits begin at coordinate 0,
- * as in kernels/bits/bits.h. */
+ * as in kernels/bits/bits.h.  The headers in kernel/ describe the kernels of single methods. */
 
 #ifndef TALLY_KERNELS_DEVICE_KERNELS_H
 #define TALLY_KERNELS_DEVICE_KERNELS_H
 
 #include "tally/layout.h"
 
-/* An item of load, store and sign_feedback is so many coordinates of their span. */
+/* An item of a kernel that has a span is so many of its coordinates. */
 enum { KERNEL_ITEM_VALUES = 1024, KERNEL_FLAG_WORDS = 16 };
 
 /* The values of tally_sync_type. */
@@ -59,20 +59,30 @@ typedef struct magnitudes_arguments {
     tally_real *sums;
 } magnitudes_arguments;
 
-/* to[i] <- coordinate span.first + i of the tensors. */
+/* to[i], or else halves[i], <- coordinate span.first + i of the tensors. */
 typedef struct load_arguments {
     device_tensors tensors;
     tally_span span;
     tally_real *to;
+    uint16_t *halves;
+    device_type type; /* of these */
 } load_arguments;
 
-/* Stores a result in the tensors: values[i] for coordinate span.first + i; or else -1 where the bit
- * is set and otherwise 1; or else 1.  Values and bits give 0 where the mask is clear. */
+/* Flat vectors of 16-bit values. */
+typedef struct half_rows {
+    const uint16_t *at;
+    size_t count, stride;
+    device_type type;
+} half_rows;
+
+/* Stores a result in the tensors: values[i] for coordinate span.first + i; or else the sum of the rows;
+ * or else -1 where the bit is set and otherwise 1; or else 1.  It is 0 where the mask is clear. */
 typedef struct store_arguments {
     device_tensors tensors;
     tally_span span; /* with bits or a mask, it begins at a multiple of 64 */
     const tally_real *values;
     const uint64_t *bits, *mask;
+    half_rows rows;
 } store_arguments;
 
 /* The signs s of the tensors v, with error feedback: their mean over time is proportional to v.
@@ -96,34 +106,9 @@ typedef struct sign_feedback_arguments {
     unsigned char *has_zeros;
 } sign_feedback_arguments;
 
-/* A part of a message of the compressor `sign`, and an item of the next two kernels.  It begins with
- * a word of signs and with a block of values that share a scale. */
-typedef struct signs_unit {
-    tally_span span;
-    size_t signs, scales; /* their offsets in bytes */
-} signs_unit;
-
-/* Scaled signs with error feedback.  The values are overwritten.
- *
- *     p = v + factor e / divisor
- *     q = sign(p) mean |p|                the mean of each block, as a float
- *     e <- rate (p - q) */
-typedef struct encode_signs_arguments {
-    const signs_unit *units;
-    size_t block;
-    tally_real *values, *residual; /* v and e */
-    unsigned char *messages;
-    tally_real factor, divisor, rate;
-} encode_signs_arguments;
-
-/* values <- the sum of the senders' q, with the roundings of the aggregate `mean`. */
-typedef struct decode_signs_arguments {
-    const signs_unit *units;
-    size_t block;
-    const unsigned char *messages;
-    size_t senders, stride; /* the bytes from one's messages to the next one's */
-    tally_real *values;
-} decode_signs_arguments;
+#include "kernels/device/kernel/coding.h"
+#include "kernels/device/kernel/low_rank.h"
+#include "kernels/device/kernel/vectors.h"
 
 #ifndef KERNEL_FUNCTION /* warp.h inlines them */
 #    define KERNEL_FUNCTION void

@@ -22,12 +22,28 @@ enum { THREADS = 1, THREAD = 0 };
 /* Whether a block should be loaded at once, before its values are used. */
 static const bool LOADS_AHEAD = false;
 
-/* Requests the bytes that lie a page after these, which need not exist.  A hardware prefetcher stops at
- * the end of a page, and idles while a kernel works on a block in the cache. */
-INLINE void prefetch_ahead(const void *at, size_t bytes)
+/* Requests the bytes that lie `distance` after these, and need not exist. */
+INLINE void prefetch_at(const void *at, size_t distance, size_t bytes)
 {
     for (size_t line = 0; line < bytes; line += 64)
-        __builtin_prefetch((const void *)((uintptr_t)at + 4096 + line), 0, 2);
+        __builtin_prefetch((const void *)((uintptr_t)at + distance + line), 0, 2);
+}
+
+/* A hardware prefetcher stops at the end of a page, and idles while a kernel works on a block in the cache. */
+INLINE void prefetch_ahead(const void *at, size_t bytes)
+{
+    prefetch_at(at, 4096, bytes);
+}
+
+INLINE uint32_t threads_sum(uint32_t x)
+{
+    return x;
+}
+
+/* One bit for each thread, the lowest for the first. */
+INLINE uint32_t threads_where(bool holds)
+{
+    return holds;
 }
 
 /* Makes the threads' earlier writes to memory visible to each other. */

@@ -14,6 +14,10 @@
      : (type) == DEVICE_FLOAT16  ? function(DEVICE_FLOAT16, __VA_ARGS__)               \
                                  : function(DEVICE_FLOAT64, __VA_ARGS__))
 
+#define WITH_HALF_TYPE(type, function, ...)                                            \
+    ((type) == DEVICE_BFLOAT16 ? function(DEVICE_BFLOAT16, __VA_ARGS__)                \
+                               : function(DEVICE_FLOAT16, __VA_ARGS__))
+
 INLINE tally_real read_value(device_type type, const void *values, size_t i)
 {
     if (type == DEVICE_FLOAT32) return (tally_real)((const float *)values)[i];

@@ -25,10 +25,14 @@ struct tally_span {
 };
 
 int memcmp(const void *, const void *, size_t); /* for magnitudes.h; never called */
-#    define INT32_MAX   0x7fffffff
-#    define DBL_EPSILON 0x1p-52
-#    define INLINE      static __forceinline__
-#    define UNROLLED    _Pragma("unroll")
+#    define INT32_MAX          0x7fffffff
+#    define DBL_EPSILON        0x1p-52
+#    define UINT64_C(x)        x##ULL
+#    define le64toh(x)         (x)
+#    define __builtin_ctzll(x) (__ffsll(x) - 1)
+#    define __builtin_popcount __popc
+#    define INLINE             static __forceinline__
+#    define UNROLLED           _Pragma("unroll")
 #else
 #    include "tally/layout.h"
 
@@ -109,7 +113,22 @@ INLINE uint64_t tally_sign_bits(const tally_lanes_mask held[TALLY_SIGN_VECTORS])
     return __ballot_sync(WARP_MASK, held[0]);
 }
 
+INLINE void prefetch_at(const void *, size_t, size_t) {}
+
 INLINE void prefetch_ahead(const void *, size_t) {}
+
+INLINE uint32_t threads_sum(uint32_t x)
+{
+    UNROLLED
+    for (int half = THREADS / 2; half > 0; half /= 2)
+        x += __shfl_xor_sync(WARP_MASK, x, half);
+    return x;
+}
+
+INLINE uint32_t threads_where(bool holds)
+{
+    return __ballot_sync(WARP_MASK, holds);
+}
 
 INLINE void lanes_synchronize()
 {

@@ -2,12 +2,19 @@
 
 #include "kernels/device/warp.h"
 
-#include "kernels/device/decode_signs.c"
-#include "kernels/device/encode_signs.c"
-#include "kernels/device/load.c"
-#include "kernels/device/magnitudes.c"
-#include "kernels/device/sign_feedback.c"
-#include "kernels/device/store.c"
+/* These need it first. */
+#include "kernels/device/kernel/chunks.c"
+#include "kernels/device/kernel/entries.c"
+#include "kernels/device/kernel/floats.c"
+#include "kernels/device/kernel/largest.c"
+#include "kernels/device/kernel/load.c"
+#include "kernels/device/kernel/low_rank.c"
+#include "kernels/device/kernel/magnitudes.c"
+#include "kernels/device/kernel/qsgd.c"
+#include "kernels/device/kernel/sign_feedback.c"
+#include "kernels/device/kernel/signs.c"
+#include "kernels/device/kernel/store.c"
+#include "kernels/device/kernel/vectors.c"
 
 #ifndef WARP_KERNEL
 #    define WARP_KERNEL extern "C" __global__ void

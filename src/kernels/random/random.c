@@ -4,29 +4,15 @@
 #include "kernels/random/random.h"
 
 #include "kernels/random/feistel.h"
+#include "kernels/random/philox.h"
 #include "kernels/vector/elementary.h"
 
 #include <math.h>
 
-/* Philox 4x32-10, whose round is written out in random_run.c. */
 uint64_t tally_random(uint64_t seed, tally_purpose purpose, uint64_t step,
                       uint64_t index)
 {
-    uint32_t k0 = (uint32_t)seed, k1 = (uint32_t)(seed >> 32);
-    uint32_t x0 = (uint32_t)index, x1 = (uint32_t)(index >> 32), x2 = (uint32_t)step;
-    uint32_t x3 = (uint32_t)(step >> 32 & 0xffffff) | (uint32_t)purpose << 24;
-
-    for (int round = 0; round < 10; round++) {
-        uint64_t a = UINT64_C(0xd2511f53) * x0, b = UINT64_C(0xcd9e8d57) * x2;
-
-        x0 = (uint32_t)(b >> 32) ^ x1 ^ k0;
-        x1 = (uint32_t)b;
-        x2 = (uint32_t)(a >> 32) ^ x3 ^ k1;
-        x3 = (uint32_t)a;
-        k0 += 0x9e3779b9;
-        k1 += 0xbb67ae85;
-    }
-    return (uint64_t)x1 << 32 | x0;
+    return tally_philox(seed, purpose, step, index);
 }
 
 double tally_random_uniform(uint64_t seed, tally_purpose purpose, uint64_t step,

@@ -16,6 +16,7 @@
  * State: 1 vector; t_k is a function of the step's number.  Elementwise. */
 
 #include "kernels/vector/arrays.h"
+#include "kernels/vector/descent.h"
 #include "optim/optimizer/decay.h"
 #include "optim/optimizer/rule.h"
 
@@ -68,10 +69,7 @@ static void close(tally_rule *r)
     free(r->inner);
 }
 
-/* g at w + ahead m,  m <- keep m + gain g,  w <- w - step m - lead g: every form. */
-typedef struct weights {
-    tally_real ahead, keep, gain, step, lead;
-} weights;
+typedef tally_nesterov_weights weights;
 
 static weights weights_of(const tally_rule *r, const tally_step *t)
 {
@@ -79,7 +77,7 @@ static weights weights_of(const tally_rule *r, const tally_step *t)
     double sure = o->form == CONVEX ? beta_at(r->inner, t->number) : o->beta;
     tally_real beta = (tally_real)sure, rate = (tally_real)t->rate;
 
-    if (o->form == BUFFER) return (weights){0, beta, 1, rate * beta, rate};
+    if (o->form == BUFFER) return tally_nesterov_buffer(beta, rate);
     if (o->form == EMA) return (weights){-rate, beta, (tally_real)(1 - sure), rate, 0};
     return (weights){beta, beta, -rate, -1, 0};
 }
@@ -101,12 +99,9 @@ static tally_status apply_part(tally_rule *r, const tally_step *t, tally_span s,
     tally_stretches all = tally_stretches_of(r->layout, s, o->l2, t->rate * o->decay);
 
     for (tally_stretch p; tally_stretches_next(&all, &p);)
-        for (size_t i = p.first; i < p.end; i++) {
-            tally_real slope = agreed.values[i] + p.l2 * (w[i] + a.ahead * m[i]);
-
-            m[i] = a.keep * m[i] + a.gain * slope;
-            w[i] -= p.shrink * w[i] + a.step * m[i] + a.lead * slope;
-        }
+        for (size_t i = p.first; i < p.end; i++)
+            w[i] =
+                tally_nesterov_step(a, w[i], agreed.values[i], &m[i], p.l2, p.shrink);
     return TALLY_OK;
 }
 

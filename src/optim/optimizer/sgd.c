@@ -7,6 +7,7 @@
  * State: none.  One pass over g and w; elementwise, so any span may be applied alone.
  * Without momentum the two forms of decay are one, each with its own constant. */
 
+#include "kernels/vector/descent.h"
 #include "optim/optimizer/decay.h"
 #include "optim/optimizer/rule.h"
 
@@ -30,7 +31,7 @@ static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
 
     for (tally_stretch p; tally_stretches_next(&all, &p);)
         for (size_t i = p.first; i < p.end; i++)
-            w[i] -= p.shrink * w[i] + rate * (agreed.values[i] + p.l2 * w[i]);
+            w[i] = tally_sgd_step(w[i], agreed.values[i], rate, p.l2, p.shrink);
     return TALLY_OK;
 }
 

@@ -2,7 +2,7 @@
  *
  *     for each chunk of n consecutive values:
  *         keep the c = ceil(k n) largest magnitudes; of equal ones the first
- *         quantize them (levels.c), and code the gaps between their indices (rice.h)
+ *         quantize them, and code the gaps between their indices (kernels/bits/chunks.h)
  *
  * The compressor of Sarfi, Thérien, Lidin, Belilovsky, Communication Efficient LLM
  * Pre-training with SparseLoCo, 2025, arXiv:2508.15706.  Every part of the model gets the same
@@ -16,31 +16,18 @@
  * of levels, then c pairs of an index and a value.  NaN is larger than all values, and its
  * message is refused. */
 
+#include "parallel/codec/chunk_topk.h"
+
 #include "base/scalar.h"
 #include "kernels/bits/half.h"
 #include "kernels/vector/arrays.h"
 #include "kernels/vector/ranges.h"
 #include "kernels/vector/sign_bits.h"
 #include "parallel/codec/codec.h"
-#include "parallel/codec/levels.h"
 
 #include <math.h>
 #include <stddef.h>
 #include <string.h>
-
-typedef struct chunk_topk {
-    double k;
-    uint64_t chunk;
-    int values, indices;
-} chunk_topk;
-
-enum { FLOATS = TALLY_DEVIATIONS + 1 }; /* the other `values` are quantizers */
-
-enum { RICE, PLAIN };
-
-enum { SECTION_VALUES = 1 << 18 }; /* rounded up to whole chunks */
-
-typedef uint64_t section_size;
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, chunk_topk, k, "0.03125", "(0, 1]",
@@ -88,26 +75,9 @@ static tally_status open(tally_codec *k)
     return TALLY_OK;
 }
 
-static unsigned value_bits(const chunk_topk *o)
-{
-    return o->values == FLOATS ? 32
-                               : tally_levels_code_bits((tally_quantizer)o->values);
-}
-
 static size_t max_bits(const chunk_topk *o, size_t n)
 {
-    if (n == 0) return 0;
-    const size_t c = tally_codec_share(o->k, n);
-    const size_t table =
-        o->values == FLOATS ? 0 : tally_levels_table_bits((tally_quantizer)o->values);
-
-    return table + c * value_bits(o) +
-           (o->indices == RICE ? tally_rice_bound(c, n) : c * tally_packed_bits(n));
-}
-
-static size_t section_values(const chunk_topk *o)
-{
-    return tally_divide_up(SECTION_VALUES, (size_t)o->chunk) * (size_t)o->chunk;
+    return n ? tally_chunk_max_bits(format_of(o), tally_codec_share(o->k, n), n) : 0;
 }
 
 static size_t max_section_bytes(const chunk_topk *o, size_t count)
@@ -116,11 +86,6 @@ static size_t max_section_bytes(const chunk_topk *o, size_t count)
 
     return tally_divide_up(
         count / chunk * max_bits(o, chunk) + max_bits(o, count % chunk), 8);
-}
-
-static size_t header_bytes(const chunk_topk *o, size_t count)
-{
-    return count ? (count - 1) / section_values(o) * sizeof(section_size) : 0;
 }
 
 /* Does not fall as count grows, so a buffer for the longest piece holds any other. */
@@ -138,7 +103,7 @@ static double distortion(const tally_codec *k, size_t count)
     const chunk_topk *o = k->options;
 
     (void)count;
-    return o->values != FLOATS ? 1 : (o->chunk > 1 ? 1 - o->k : 0) + 1e-6;
+    return o->values != TALLY_UNQUANTIZED ? 1 : (o->chunk > 1 ? 1 - o->k : 0) + 1e-6;
 }
 
 /* ---- selection ---- */
@@ -280,36 +245,6 @@ typedef struct received {
     tally_real *v;
 } received;
 
-static size_t stated_size(const unsigned char *header, size_t section)
-{
-    section_size size;
-
-    memcpy(&size, header + section * sizeof size, sizeof size);
-    return (size_t)size;
-}
-
-static void write_chunk(const tally_codec *k, const workspace *w, size_t n,
-                        tally_packer *to)
-{
-    const chunk_topk *o = k->options;
-    const size_t c = tally_codec_share(o->k, n);
-    const unsigned r = tally_rice_parameter(c, n), index_bits = tally_packed_bits(n),
-                   bits = value_bits(o);
-
-    if (o->values != FLOATS)
-        tally_levels_write((tally_quantizer)o->values, w->value, c, w->code, to);
-    for (size_t j = 0, next = 0; j < c; next = (size_t)w->index[j++] + 1) {
-        uint32_t code = w->code[j];
-
-        if (o->indices == RICE)
-            tally_rice_write(to, w->index[j] - next, r);
-        else
-            tally_pack(to, w->index[j], index_bits);
-        if (o->values == FLOATS) memcpy(&code, &w->value[j], sizeof code);
-        tally_pack(to, code, bits);
-    }
-}
-
 /* Where a section starts if those before it have their maximum size. */
 static unsigned char *spaced_start(const message *m, size_t section)
 {
@@ -330,8 +265,11 @@ static void write_sections(const void *context, size_t first, size_t end)
 
         for (size_t at = s * n; at < tally_min((s + 1) * n, m->count); at += chunk) {
             const workspace w = workspace_of(m->k, 0, at / chunk);
+            const size_t count = tally_min(chunk, m->count - at);
 
-            write_chunk(m->k, &w, tally_min(chunk, m->count - at), &to);
+            tally_chunk_write(format_of(o),
+                              (tally_chunk_entries){w.index, w.value, w.code},
+                              tally_codec_share(o->k, count), count, &to);
         }
         tally_pack_end(&to);
         const section_size size = (section_size)(to.to - spaced_start(m, s));
@@ -366,70 +304,27 @@ static tally_status encode(tally_codec *k, tally_piece piece, const tally_real *
     return TALLY_OK;
 }
 
-static tally_status fail_truncated(void)
-{
-    return TALLY_FAIL(FORMAT, "compressor chunk_topk: the message is truncated");
-}
-
-static tally_status read_chunk(const chunk_topk *o, tally_bit_reader *from, size_t n,
-                               tally_real *v)
-{
-    const size_t c = tally_codec_share(o->k, n);
-    const unsigned r = tally_rice_parameter(c, n), index_bits = tally_packed_bits(n),
-                   bits = value_bits(o);
-    float level[TALLY_MAX_LEVELS] = {0};
-
-    if (o->values != FLOATS) tally_levels_read((tally_quantizer)o->values, from, level);
-    for (uint64_t j = 0, next = 0; j < c; j++) {
-        const uint64_t i = o->indices == RICE ? next + tally_rice_read(from, r)
-                                              : tally_read_bits(from, index_bits);
-        const uint32_t code = (uint32_t)tally_read_bits(from, bits);
-        float x = level[code % TALLY_MAX_LEVELS];
-
-        if (o->values == FLOATS) memcpy(&x, &code, sizeof x);
-        if (from->overrun) return fail_truncated();
-        if (i < next || i >= n)
-            return TALLY_FAIL(FORMAT,
-                              "compressor chunk_topk: an entry has index %llu in its "
-                              "chunk, expected %llu to %zu",
-                              (unsigned long long)i, (unsigned long long)next, n - 1);
-        if (!isfinite(x))
-            return TALLY_FAIL(FORMAT, "compressor chunk_topk: an entry is not finite");
-        v[i] = (tally_real)x;
-        next = i + 1;
-    }
-    return TALLY_OK;
-}
-
-static tally_status read_section(const chunk_topk *o, const unsigned char *bytes,
-                                 size_t size, size_t count, tally_real *v)
+static tally_status read_section(const chunk_topk *o, tally_bit_reader *from,
+                                 size_t count, tally_real *v)
 {
     const size_t chunk = (size_t)o->chunk;
-    tally_bit_reader from = {.bits = {.from = bytes}, .end = bytes + size};
 
     for (size_t i = 0; i < count; i += chunk)
-        TALLY_TRY(read_chunk(o, &from, tally_min(chunk, count - i), v + i));
-    if (from.bits.from == from.end && tally_unpack_ended(&from.bits)) return TALLY_OK;
-    return TALLY_FAIL(
-        FORMAT, "compressor chunk_topk: the message continues after its last entry");
+        TALLY_TRY(read_chunk(o, from, tally_min(chunk, count - i), v + i));
+    return check_section_end(from);
 }
 
 static tally_status read_sections(const void *context, size_t first, size_t end)
 {
     const received *m = context;
-    const chunk_topk *o = m->options;
-    const size_t n = section_values(o);
-    size_t at = header_bytes(o, m->count);
+    const size_t n = section_values(m->options);
+    tally_bit_reader from = {0};
 
     for (size_t s = 0; s < end; s++) {
-        const bool is_last = (s + 1) * n >= m->count;
-        const size_t size = is_last ? m->size - at : stated_size(m->bytes, s);
-
-        if (size > m->size - at) return fail_truncated();
+        TALLY_TRY(next_section(m->options, m->count, m->bytes, m->size, s, &from));
         if (s >= first)
-            TALLY_TRY(read_section(o, m->bytes + at, size,
-                                   tally_min(n, m->count - s * n), m->v + s * n));
-        at += size;
+            TALLY_TRY(read_section(m->options, &from, tally_min(n, m->count - s * n),
+                                   m->v + s * n));
     }
     return TALLY_OK;
 }
@@ -440,7 +335,6 @@ static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
     const chunk_topk *o = k->options;
     const size_t n = section_values(o);
 
-    if (size < header_bytes(o, piece.count)) return fail_truncated();
     tally_vector_zero(piece.count, v);
     return tally_try_range(tally_divide_up(piece.count, n), n, read_sections,
                            &(received){o, piece.count, bytes, size, v});

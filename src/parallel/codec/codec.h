@@ -6,6 +6,7 @@
 #include "tally/codec.h"
 
 #include "kernels/machine/isa.h"
+#include "kernels/random/philox.h"
 
 #define CODEC(name) extern const tally_codec_ops tally_codec_##name;
 #include "parallel/codec/list.def"
@@ -22,13 +23,6 @@ enum { TALLY_CHUNK = 320 };
  * own.  n <= TALLY_CHUNK. */
 void tally_codec_coins(const tally_codec *k, tally_piece piece, size_t i, size_t n,
                        uint32_t *coin);
-
-/* The coin as a number in [0, 1): 2^-32 times it, exactly.  By way of a signed integer,
- * which every instruction set converts. */
-static inline double tally_codec_uniform(uint32_t coin)
-{
-    return ((double)(int32_t)(coin ^ 0x80000000) + 0x1p31) * 0x1p-32;
-}
 
 /* Values from i on, at most `most`, that share a block with value i. */
 static inline size_t tally_codec_run(size_t i, size_t most, size_t block)

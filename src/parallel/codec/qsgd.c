@@ -14,6 +14,8 @@
  * Message: a float for each bucket, then codes s + sign xi in [0, 2 s], of ceil(log2
  * (2 s + 1)) bits: 4 bits for 7 levels. */
 
+#include "kernels/bits/qsgd.h"
+
 #include "base/scalar.h"
 #include "kernels/vector/magnitudes.h"
 #include "parallel/codec/codec.h"
@@ -78,20 +80,11 @@ static double distortion(const tally_codec *k, size_t count)
     return (n > 1 ? fmin(n / (s * s), sqrt(n) / s) : 0) + 1e-6;
 }
 
-/* place is 0 where v or the norm leaves nothing to compare (NaN), and at most s: the
- * norm was rounded to float.  It is not negative, so that (int) rounds it down. */
 static void codes_of(const tally_real *v, const uint32_t *coin, size_t n, double norm,
                      double s, uint16_t *code)
 {
-    for (size_t i = 0; i < n; i++) {
-        double place = s * fabs((double)v[i]) / norm;
-
-        place = place > 0 ? place : 0;
-        place = place < s ? place : s;
-        int level = (int)place;
-        level += tally_codec_uniform(coin[i]) < place - level;
-        code[i] = (uint16_t)((int)s + (v[i] < 0 ? -level : level));
-    }
+    for (size_t i = 0; i < n; i++)
+        code[i] = tally_qsgd_code(v[i], coin[i], norm, s);
 }
 
 /* The level is also ceil(place - coin), which floats give to within `error`.  Returns whether
@@ -179,11 +172,6 @@ static tally_status encode(tally_codec *k, tally_piece piece, const tally_real *
     return tally_codec_each(&c, BLOCK, encode_block);
 }
 
-static inline tally_real value_of(int code, double norm, double s)
-{
-    return (tally_real)(norm * (code - s) / s);
-}
-
 /* With up to 16 codes, the values of a bucket come from a table in two registers. */
 static void values_of(const uint16_t *code, size_t n, double norm, double s,
                       tally_real *v)
@@ -195,7 +183,7 @@ static void values_of(const uint16_t *code, size_t n, double norm, double s,
         float table[16];
 
         for (int k = 0; k < 16; k++)
-            table[k] = value_of(k, norm, s);
+            table[k] = tally_qsgd_value(k, norm, s);
         const __m256 low = _mm256_loadu_ps(table), high = _mm256_loadu_ps(table + 8);
 
         for (; i + 8 <= n; i += 8) {
@@ -210,7 +198,7 @@ static void values_of(const uint16_t *code, size_t n, double norm, double s,
     }
 #endif
     for (; i < n; i++)
-        v[i] = value_of(code[i], norm, s);
+        v[i] = tally_qsgd_value(code[i], norm, s);
 }
 
 static const unsigned char *codes_in(const tally_coding *c)

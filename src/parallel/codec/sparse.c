@@ -77,7 +77,7 @@ static tally_status read_groups(const void *context, size_t first, size_t end)
         if (!isfinite(x))
             return TALLY_FAIL(FORMAT, "compressor %s: entry %zu is not finite", r.name,
                               j);
-        r.v[i] = (tally_real)x;
+        if (r.v) r.v[i] = (tally_real)x;
         least = i + 1;
     }
     if (tally_unpack_ended(&unpacker)) return TALLY_OK;
@@ -88,7 +88,7 @@ static tally_status read_groups(const void *context, size_t first, size_t end)
 tally_status tally_sparse_read(const tally_codec *k, const void *bytes, size_t c,
                                size_t n, tally_real *v)
 {
-    tally_vector_zero(n, v);
+    if (v) tally_vector_zero(n, v);
     return tally_try_range(tally_divide_up(c, GROUP), GROUP_COST, read_groups,
                            &(reading){k->ops->about.name, bytes, c, n, v});
 }

@@ -15,7 +15,7 @@ void tally_sparse_write(const tally_real *v, const size_t *index, size_t c, size
                         void *bytes);
 
 /* v[0 .. n) <- the entries, 0 elsewhere.  Refuses indices that do not ascend or lie
- * beyond n, and values that are not finite. */
+ * beyond n, and values that are not finite.  With v NULL it only checks. */
 tally_status tally_sparse_read(const tally_codec *k, const void *bytes, size_t c,
                                size_t n, tally_real *v);
 

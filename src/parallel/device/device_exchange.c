@@ -2,18 +2,22 @@
 
 #include "parallel/device/device_exchange.h"
 
+#include "parallel/buckets/zero_mask.h"
+
 #include <stdlib.h>
 #include <string.h>
 
 /* The first that suits an exchange is taken, and the last suits all. */
 static const device_method *const methods[] = {
-    &device_method_vote, &device_method_scaled_signs, &device_method_staged};
+    &device_method_vote, &device_method_powersgd, &device_method_halves,
+    &device_method_gather, &device_method_staged};
 
 /* The values whose messages are made together.  The host makes few, so that the first ones travel while
  * it makes the next.  A GPU makes them faster than any link sends them, but each batch costs a wait. */
 static size_t batch_values(const device_exchange *e)
 {
-    return device_is_host(e->device) ? 1 << 16 : 1 << 26;
+    if (device_is_host(e->device)) return 1 << 16;
+    return e->method->has_long_messages ? 1 << 22 : 1 << 26;
 }
 
 static const tally_layout *layout_of(const device_exchange *e)
@@ -21,14 +25,22 @@ static const tally_layout *layout_of(const device_exchange *e)
     return e->gradient->exchange->layout;
 }
 
-tally_status device_exchange_open(device_exchange *e, gradient_sync *gradient,
-                                  device *d)
+const device_method *device_exchange_method(const device_exchange *e)
 {
     const device_method *const *method = methods;
 
-    while (!(*method)->suits(gradient->exchange))
+    while (!(*method)->suits(e))
         method++;
-    *e = (device_exchange){gradient, d, *method, .arena = {d}};
+    return *method;
+}
+
+tally_status device_exchange_open(device_exchange *e)
+{
+    gradient_sync *gradient = e->gradient;
+    device *d = e->device;
+
+    e->method = device_exchange_method(e);
+    e->arena = (device_arena){d};
     e->inner = tally_allocate(1, e->method->inner_bytes);
     if (!e->inner) return TALLY_FAIL(MEMORY, "no memory for an exchange");
     TALLY_TRY(device_mirror_open(&e->tensors, &e->arena,
@@ -40,8 +52,25 @@ tally_status device_exchange_open(device_exchange *e, gradient_sync *gradient,
     return e->method->open(e);
 }
 
+tally_status device_exchange_open_vector(device_exchange *e)
+{
+    const size_t length = layout_of(e)->length;
+
+    if (e->vector_table.here) return TALLY_OK;
+    if (!e->vector)
+        TALLY_TRY(device_arena_allocate(
+            &e->arena, DEVICE_MEMORY, length * sizeof *e->vector, (void *)&e->vector));
+    TALLY_TRY(device_mirror_open(&e->vector_table, &e->arena, sizeof(device_tensor)));
+    *(device_tensor *)e->vector_table.here = (device_tensor){
+        {0, length},
+        e->vector, NULL, 1, DEVICE_REAL
+    };
+    return device_mirror_upload(&e->vector_table, 0, sizeof(device_tensor));
+}
+
 void device_exchange_close(device_exchange *e)
 {
+    if (e->inner && e->method->close) e->method->close(e);
     device_state_close(&e->state);
     device_arena_free(&e->arena);
     free(e->inner);
@@ -55,9 +84,11 @@ tally_status device_exchange_begin(device_exchange *e, uint64_t round, double ra
     if (gradient_sync_converts_state(e->gradient, rate))
         TALLY_TRY(device_state_fetch(&e->state));
     TALLY_TRY(gradient_sync_begin(e->gradient, round, rate, &vector));
+    if (e->pinned && vector == e->gradient->buffer) e->gradient->g = e->pinned;
     e->first_added = e->end_added = 0;
     TALLY_TRY(device_nonzeros_begin(&e->nonzeros));
-    return device_state_place(&e->state);
+    TALLY_TRY(device_state_place(&e->state));
+    return e->method->begin ? e->method->begin(e) : TALLY_OK;
 }
 
 /* ---- sending ---- */
@@ -135,18 +166,62 @@ tally_status device_exchange_finish(device_exchange *e)
     return e->method->finish(e);
 }
 
+tally_status device_exchange_agree_on_zeros(device_exchange *e)
+{
+    zero_mask *z = e->gradient->zeros;
+
+    if (!z) return TALLY_OK;
+    TALLY_TRY(zero_mask_agree(z));
+    if (!z->has_frozen) return TALLY_OK;
+    e->result.mask = e->nonzeros.bits;
+    return device_nonzeros_place_mask(&e->nonzeros);
+}
+
+static tally_status upload_table(device_exchange *e, const device_tensor *tensors)
+{
+    const size_t bytes = layout_of(e)->count * sizeof *tensors;
+
+    memcpy(e->tensors.here, tensors, bytes);
+    return device_mirror_upload(&e->tensors, 0, bytes);
+}
+
+static tally_status store_result(device_exchange *e, device_tensors tensors,
+                                 bool has_result)
+{
+    const device_result r = has_result ? e->result : (device_result){0};
+    const store_arguments a = {
+        tensors, {0, layout_of(e)->length},
+         r.values, r.bits, r.mask, r.rows
+    };
+
+    if (has_result && e->method->store) return e->method->store(e, tensors);
+    return device_run(e->device, KERNEL_store, &a, device_items(a.span));
+}
+
 tally_status device_exchange_store(device_exchange *e, const device_tensor *tensors,
                                    bool has_result)
 {
-    const tally_layout *layout = layout_of(e);
-    const device_result r = has_result ? e->result : (device_result){e->device};
-    const store_arguments a = {
-        table_of(e, 0, layout->count), {0, layout->length},
-           r.values, r.bits, r.mask
-    };
+    TALLY_TRY(upload_table(e, tensors));
+    return store_result(e, table_of(e, 0, layout_of(e)->count), has_result);
+}
 
-    memcpy(e->tensors.here, tensors, layout->count * sizeof *tensors);
-    TALLY_TRY(device_mirror_upload(&e->tensors, 0, layout->count * sizeof *tensors));
-    if (r.device != e->device) return staged_store(e, a.tensors);
-    return device_run(e->device, KERNEL_store, &a, device_items(a.span));
+tally_status device_exchange_finish_into(device_exchange *e,
+                                         const device_tensor *tensors)
+{
+    if (!e->method->finish_into) {
+        TALLY_TRY(device_exchange_finish(e));
+        return device_exchange_store(e, tensors, true);
+    }
+    TALLY_TRY(device_exchange_send(e, 0));
+    TALLY_TRY(upload_table(e, tensors));
+    return e->method->finish_into(e, table_of(e, 0, layout_of(e)->count));
+}
+
+tally_status device_exchange_expand(device_exchange *e)
+{
+    if (e->result.values) return TALLY_OK;
+    TALLY_TRY(device_exchange_open_vector(e));
+    TALLY_TRY(store_result(e, device_exchange_vector_table(e), true));
+    e->result.values = e->vector;
+    return TALLY_OK;
 }

@@ -4,7 +4,7 @@
  *     device_exchange_add(&e, i, tensor);         for each tensor, in any order
  *     device_exchange_send(&e, first);            any number of times
  *     device_exchange_finish(&e);
- *     device_exchange_store(&e, tensors);
+ *     device_exchange_store(&e, tensors);         or both at once: device_exchange_finish_into
  *
  * Messages, routes and counting are the exchange's, and stay on the host.  Only the passes over the
  * gradient run on the device.  After a failure, wait for the device and close. */
@@ -22,55 +22,80 @@ typedef struct device_result {
     device *device; /* that has it: the exchange's, or the host */
     tally_real *values;
     const uint64_t *bits, *mask;
+    half_rows rows;
 } device_result;
 
 typedef struct device_exchange device_exchange;
 
 /* How a kind of exchange gets from tensors to messages, and back. */
 typedef struct device_method {
-    bool (*suits)(const tally_exchange *x);
+    bool (*suits)(
+        const device_exchange *e); /* which has only the fields that its owner sets */
     bool
         has_kernels; /* its private state is on the device, and it needs no vector on the host */
+    bool
+        has_long_messages; /* their copies take long enough that the first should travel meanwhile */
     size_t inner_bytes;
     tally_status (*open)(device_exchange *e);
     /* Reads the tensors of a span, for the last time before their results are stored. */
     tally_status (*take)(device_exchange *e, device_tensors tensors, tally_span span);
     /* Starts the buckets [first, e->gradient->unsent), last first. */
     tally_status (*start)(device_exchange *e, size_t first);
-    /* Optional: works on the messages that have arrived, without waiting for more. */
-    tally_status (*advance)(device_exchange *e);
     /* Waits for all buckets, and sets e->result. */
     tally_status (*finish)(device_exchange *e);
+
+    /* The others are optional. */
+    tally_status (*begin)(device_exchange *e);
+    /* Works on the messages that have arrived, without waiting for more. */
+    tally_status (*advance)(device_exchange *e);
+    /* For a result that the kernel `store` cannot read. */
+    tally_status (*store)(device_exchange *e, device_tensors tensors);
+    /* Stores each part of the result while the next ones travel. */
+    tally_status (*finish_into)(device_exchange *e, device_tensors tensors);
+    void (*close)(device_exchange *e);
 } device_method;
 
-extern const device_method device_method_vote, device_method_scaled_signs,
-    device_method_staged;
+extern const device_method device_method_vote, device_method_powersgd,
+    device_method_halves, device_method_gather, device_method_staged;
 
 /* Starts as {0}. */
 struct device_exchange {
-    gradient_sync *gradient; /* borrowed */
-    device *device;          /* borrowed; NULL: it is closed */
+    /* Set by the owner before open, and borrowed. */
+    gradient_sync *gradient;
+    device *device; /* NULL: it is closed */
+    bool overlaps;  /* the program computes between the last send and finish */
+    tally_real *
+        vector; /* optional: a flat vector that a step may overwrite, and of which the tensors may be parts */
+
     const device_method *method;
     void *inner;
     device_arena arena;
     device_state state;
     device_mirror tensors;         /* one device_tensor for each of the layout */
+    device_mirror vector_table;    /* one for the vector, once a method needs it */
     size_t first_added, end_added; /* a run of tensors that the device has not seen */
-    tally_real *staging; /* a part of a vector on its way to or from the host */
+    tally_real *pinned; /* takes the place of the gradient's buffer; may be NULL */
     device_nonzeros
         nonzeros; /* open if the method has kernels, and the gradient a zero mask */
     device_result result; /* valid from finish to the next begin */
 };
 
-/* The exchange of `gradient` is open.  Local. */
-tally_status device_exchange_open(device_exchange *e, gradient_sync *gradient,
-                                  device *d);
+/* The method that open would take. */
+const device_method *device_exchange_method(const device_exchange *e);
+
+/* The exchange of e->gradient is open.  Local. */
+tally_status device_exchange_open(device_exchange *e);
 
 /* State that was not fetched is lost.  After a failure, close the exchange first: its messages may be in
  * e's memory. */
 void device_exchange_close(device_exchange *e);
 
-/* As gradient_sync_begin.  Without e->method->has_kernels, gradient->buffer must exist. */
+static inline bool device_exchange_needs_buffer(const device_exchange *e)
+{
+    return !e->method->has_kernels && !e->pinned;
+}
+
+/* As gradient_sync_begin.  gradient->buffer exists if it is needed. */
 tally_status device_exchange_begin(device_exchange *e, uint64_t round, double rate);
 
 /* The tensor's memory is read at the latest by the wait that follows the next send. */
@@ -89,6 +114,13 @@ tally_status device_exchange_finish(device_exchange *e);
 tally_status device_exchange_store(device_exchange *e, const device_tensor *tensors,
                                    bool has_result);
 
+/* finish and store, for tensors whose factors do not depend on the result.  It sets no e->result. */
+tally_status device_exchange_finish_into(device_exchange *e,
+                                         const device_tensor *tensors);
+
+/* Gives a result of numbers its `values`, for which it may allocate a flat vector. */
+tally_status device_exchange_expand(device_exchange *e);
+
 /* ---- for the methods ---- */
 
 /* The coordinates of the buckets [first, e->gradient->unsent). */
@@ -100,7 +132,15 @@ static inline tally_span device_exchange_unsent(const device_exchange *e, size_t
     return (tally_span){plan[first].first, last.first + last.count - plan[first].first};
 }
 
-/* staged.c: a result in host memory, for tensors on another device. */
-tally_status staged_store(device_exchange *e, device_tensors tensors);
+/* Allocates e->vector unless there is one. */
+tally_status device_exchange_open_vector(device_exchange *e);
+
+static inline device_tensors device_exchange_vector_table(const device_exchange *e)
+{
+    return (device_tensors){e->vector_table.there, 1};
+}
+
+/* For a method with kernels and a result of numbers: sets e->result.mask if that needs one.  Collective. */
+tally_status device_exchange_agree_on_zeros(device_exchange *e);
 
 #endif

@@ -1,6 +1,6 @@
 /* nonzeros.h — tells a zero mask which weights have a gradient on a device.
  *
- * The kernel sign_feedback writes the bits, and flags the parts that have zeros.  Only those are copied. */
+ * A kernel writes the bits, and flags the parts that have zeros.  Only those are copied. */
 
 #ifndef TALLY_PARALLEL_DEVICE_NONZEROS_H
 #define TALLY_PARALLEL_DEVICE_NONZEROS_H

@@ -24,6 +24,11 @@ typedef struct ballots {
     size_t *arrived;
 } ballots;
 
+static bool suits(const device_exchange *e)
+{
+    return tally_vote_takes_ballots(e->gradient->exchange);
+}
+
 static tally_status open_edges(device_exchange *e)
 {
     const tally_layout *layout = e->gradient->exchange->layout;
@@ -167,7 +172,7 @@ static tally_status finish(device_exchange *e)
     return gradient_sync_finish(e->gradient, take_verdict, e);
 }
 
-const device_method device_method_vote = {.suits = tally_vote_takes_ballots,
+const device_method device_method_vote = {.suits = suits,
                                           .has_kernels = true,
                                           .inner_bytes = sizeof(ballots),
                                           .open = open,

@@ -94,18 +94,25 @@ static const tally_slot slots[] = {
     TALLY_END
 };
 
-/* Answers everyone, and itself what the others will read. */
-static tally_status answer(gather_bucket *p)
+/* Answers everyone, and itself what the others will read.  A caller that encodes answers at a place
+ * among the collectives that differs between the ranks. */
+tally_status gather_start_answer(gather_bucket *p, const void *message, size_t bytes)
 {
     const tally_exchange *x = p->x;
 
-    TALLY_TRY(gather_write_answer(p));
     for (int q = 0; q < peers_of(x)->size; q++) {
-        p->at[q] = p->answer;
-        p->bytes[q] = p->bytes[peers_of(x)->me];
+        p->at[q] = message;
+        p->bytes[q] = bytes;
         p->most[q] = tally_codec_bound(p->back_codec, shard(x, q, p->s.count).count);
     }
+    p->back.task.of_some |= !p->v;
     return tally_alltoall_start(&p->back, &(tally_letters){p->at, p->bytes}, p->most);
+}
+
+static tally_status answer(gather_bucket *p)
+{
+    TALLY_TRY(gather_write_answer(p));
+    return gather_start_answer(p, p->answer, p->bytes[peers_of(p->x)->me]);
 }
 
 static bool is_flat(const gather_bucket *p)
@@ -146,18 +153,35 @@ static tally_status send_to_peers(void *bucket)
 
 /* ---- a step ---- */
 
+static void begin_bucket(gather_bucket *p, uint64_t step)
+{
+    gather_state *o = p->x->inner;
+    const bool is_warming = step < ((const gather *)p->x->options)->warmup;
+
+    p->step = step;
+    p->rate = gather_rate(p->x);
+    p->up_codec = is_warming ? &o->plain : &o->codec;
+    p->back_codec = is_warming ? &o->plain : &o->back;
+}
+
+tally_status gather_start_encoded(gather_bucket *p, uint64_t step, bool answers)
+{
+    begin_bucket(p, step);
+    p->v = NULL;
+    p->up.arrived = answers ? arrived : NULL;
+    for (int q = 0; q < peers_of(p->x)->size; q++)
+        p->most[q] = tally_codec_bound(p->up_codec, mine(p->x, p->s.count).count);
+    return tally_alltoall_start(&p->up, &(tally_letters){p->at, p->bytes}, p->most);
+}
+
 /* In two levels, each phase starts the next one, during any poll or wait. */
 static tally_status start(tally_exchange *x, size_t k, uint64_t step, tally_view v)
 {
     gather_state *o = x->inner;
-    const gather *g = x->options;
     gather_bucket *p = &o->buckets[k];
     const bool may_be_restored = !p->v || step != p->step + 1;
 
-    p->step = step;
-    p->rate = gather_rate(x);
-    p->up_codec = step < g->warmup ? &o->plain : &o->codec;
-    p->back_codec = step < g->warmup ? &o->plain : &o->back;
+    begin_bucket(p, step);
     p->v = v.values + p->s.first;
     p->up.arrived = arrived;
     if (o->shares_residuals || may_be_restored) gather_hand_over_memory(p);

@@ -10,6 +10,8 @@
 #include "parallel/codec/memory.h"
 #include "parallel/exchange/exchange.h"
 
+#include <math.h>
+
 typedef struct gather {
     int form, back, memory;
     double beta, decay, levels;
@@ -30,7 +32,7 @@ typedef struct gather_bucket {
     uint64_t step;
     double rate;
     tally_codec *up_codec, *back_codec;
-    tally_real *v;           /* the caller's, at s.first: p, then the result */
+    tally_real *v; /* the caller's, at s.first: p, then the result; NULL: it encodes */
     tally_alltoall up, back; /* messages to owners; results to all */
     tally_sum sum;
     unsigned char *out;    /* owned: a message per receiver, or one for all */
@@ -77,6 +79,17 @@ static inline tally_span mine(const tally_exchange *x, size_t count)
                               : (tally_span){0, count};
 }
 
+/* The coordinates of bucket k that a rank aggregates, in one level. */
+static inline tally_span gather_owned_span(const tally_exchange *x, size_t k, int rank)
+{
+    const tally_span bucket = x->plan[k];
+
+    if (((const gather_state *)x->inner)->form != SHARDED) return bucket;
+    const tally_span s = shard(x, rank, bucket.count);
+
+    return (tally_span){bucket.first + s.first, s.count};
+}
+
 /* Resolves memory=auto.  Under form=owner, error feedback lets the codec round to nearest. */
 static inline int gather_choose_memory(const gather *g, tally_codec *codec)
 {
@@ -98,6 +111,14 @@ static inline double gather_rate(const tally_exchange *x)
                                                                                : 1;
 }
 
+/* What a residual is divided by when it is added to the next vector. */
+static inline double gather_faded_rate(const tally_exchange *x, double rate)
+{
+    const double decay = ((const gather *)x->options)->decay;
+
+    return isnan(decay) ? rate : rate / decay;
+}
+
 enum { REPLY_SPEC_MAX = 128 };
 
 /* gather_reply.c: the compressor of the replies for these messages, in `text` or constant. */
@@ -110,9 +131,14 @@ tally_status gather_open_state(tally_exchange *x, const tally_layout *layout);
 void gather_wire(const tally_exchange *x, size_t k, uint64_t step, tally_bill *bill);
 void gather_close(tally_exchange *x);
 
-/* The values that share a scale, if x is a gather in one level that does no more than this: the mean of
- * scaled signs with plain error feedback, and any replies alike.  Otherwise 0. */
-size_t gather_sign_block(const tally_exchange *x);
+/* Whether x is a gather in one level that does no more than this: the mean of the decoded messages, with plain
+ * error feedback or none. */
+bool gather_is_plain(const tally_exchange *x);
+
+/* For such an exchange, whose caller encodes and decodes.  The first sends the messages that p->at and p->bytes
+ * have, and with `answers` also sums those that arrive and sends the answer.  Otherwise the second sends that. */
+tally_status gather_start_encoded(gather_bucket *p, uint64_t step, bool answers);
+tally_status gather_start_answer(gather_bucket *p, const void *message, size_t bytes);
 
 /* ---- gather_host.c ---- */
 

@@ -149,7 +149,6 @@ static void add_memory(const gather_bucket *p, tally_span part)
     const tally_exchange *x = p->x;
     const gather_state *o = x->inner;
     const tally_real beta = (tally_real)((const gather *)x->options)->beta;
-    const double decay = ((const gather *)x->options)->decay;
     const size_t first = p->s.first + part.first;
     tally_real *v = p->v + part.first;
 
@@ -161,8 +160,7 @@ static void add_memory(const gather_bucket *p, tally_span part)
         tally_vector_add(1, v, part.count, u);
         tally_vector_copy(u, part.count, v);
     }
-    tally_memory_add(o->error + first, isnan(decay) ? p->rate : p->rate / decay,
-                     part.count, v);
+    tally_memory_add(o->error + first, gather_faded_rate(x, p->rate), part.count, v);
 }
 
 /* e <- what the message leaves out.  When that is not finite, a robust aggregate drops
@@ -298,7 +296,7 @@ static tally_status read_row(const gather_bucket *p, block b, int r, tally_real 
         return TALLY_OK;
     }
     /* A rank whose own values are not finite reports that, whichever message it reads first. */
-    if (status == TALLY_FORMAT && !is_finite(p, b)) return lost(p, "sends");
+    if (status == TALLY_FORMAT && p->v && !is_finite(p, b)) return lost(p, "sends");
     return refuse(p, "message", r, status);
 }
 

@@ -2,9 +2,7 @@
  * the form that sends least, and the buffers. */
 
 #include "base/declaration.h"
-#include "base/option.h"
 #include "base/scalar.h"
-#include "base/text.h"
 #include "comm/collective/relay.h"
 #include "comm/progress.h"
 #include "parallel/buckets/owner_exchange.h"
@@ -200,35 +198,14 @@ const char *gather_reply_codec(const tally_exchange *x)
     return (o->form == SUM ? o->codec : o->back).ops->about.name;
 }
 
-static size_t sign_block(const tally_codec *k)
+bool gather_is_plain(const tally_exchange *x)
 {
-    const tally_about *about = &k->ops->about;
-    char text[TALLY_OPTION_TEXT_MOST];
-    uint64_t block = 0;
-
-    if (tally_provides(about, k->options, "scaled_signs") &&
-        !tally_provides(about, k->options, "two_scales") &&
-        !tally_provides(about, k->options, "rms_scale") &&
-        tally_family_has_built_in(&tally_codec_family, about->name))
-        tally_text_count(tally_options_get(about, k->options, "block", text), &block);
-    return (size_t)block;
-}
-
-size_t gather_sign_block(const tally_exchange *x)
-{
-    if (x->ops->open != gather_open) return 0;
+    if (x->ops->open != gather_open) return false;
     const gather_state *o = x->inner;
     const gather *g = x->options;
-    const size_t block = sign_block(&o->codec);
-    const bool has_plain_feedback =
-        o->error && !o->velocity && isnan(g->decay) && g->warmup == 0;
-    const bool answers_alike =
-        o->form == SHARDED && sign_block(&o->back) == block && o->owner == o->error;
 
-    if (!has_plain_feedback || !gather_takes_plain_mean(x) ||
-        !two_level_is_flat(&o->levels))
-        return 0;
-    return o->form == ALL || answers_alike ? block : 0;
+    return gather_takes_plain_mean(x) && two_level_is_flat(&o->levels) &&
+           o->form != SUM && !o->velocity && g->warmup == 0 && !x->tamper;
 }
 
 /* ---- cost, after the warm-up ---- */

@@ -12,7 +12,7 @@
 #include "kernels/vector/arrays.h"
 #include "kernels/vector/ranges.h"
 
-enum { COLUMNS = 263, TILE = 16 * COLUMNS };
+enum { COLUMNS = INTERLEAVE_COLUMNS, TILE = 16 * COLUMNS };
 
 typedef struct transposition {
     const tally_real *from;

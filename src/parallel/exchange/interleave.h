@@ -5,6 +5,8 @@
 
 #include "tally/layout.h"
 
+enum { INTERLEAVE_COLUMNS = 263 };
+
 /* In place, with a workspace of `count` values.  With `undoes`, restores the order. */
 void interleave(tally_real *v, size_t count, bool undoes, tally_real *workspace);
 

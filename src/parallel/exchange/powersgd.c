@@ -21,6 +21,9 @@
  * Error memory is in units of updates (see gather.c).  A rank's gradient carries the
  * weight 1 / n of its share, so sums are means and a / n is what its own part became.
  *
+ * The products are the kernels of parallel/device/factors.h, so all ranks get the same
+ * bits, whatever their processors.
+ *
  * Sent: two sums, of rank (rows + columns) numbers per matrix in all.  4 rank rows
  * columns flops per matrix, twice.  State: e, a vector private to the rank; Q, the same
  * on every rank.  It needs all of the gradient at once. */
@@ -28,17 +31,12 @@
 #include "parallel/exchange/powersgd.h"
 
 #include "comm/collective/sum.h"
-#include "kernels/gemm/blas_buffers.h"
-#include "kernels/gemm/gemm.h"
 #include "kernels/random/random.h"
-#include "kernels/vector/ranges.h"
-#include "parallel/codec/memory.h"
 #include "parallel/exchange/cost.h"
 #include "parallel/exchange/exchange.h"
 
 #include <math.h>
 #include <stdlib.h>
-#include <string.h>
 
 typedef struct powersgd {
     uint64_t rank;
@@ -61,71 +59,25 @@ static const tally_slot slots[] = {
 
 enum { ERROR, FACTORS };
 
-/* A tensor: a matrix with factors of `rank` columns, or with rank 0 as it is. */
-typedef struct part {
-    size_t first, rows, columns, rank;
-    size_t p, q; /* where its P (or it itself) and its Q start */
-} part;
+typedef low_rank_matrix part;
 
 typedef struct factors {
     size_t p_length, q_length;
-    tally_real *p; /* owned: all P, and what is sent as it is */
-    tally_real *v; /* the caller's: M_r, then a */
     double rate;
     tally_sum p_sum, q_sum;
-    part parts[]; /* one a tensor */
+    device_factors host;  /* for a flat vector */
+    device_tensor vector; /* the caller's: M_r, then a */
 } factors;
-
-/* ---- which matrices ---- */
-
-static part part_of(const tally_tensor *t, size_t rank)
-{
-    part m = {.first = t->span.first, .rows = 1, .columns = t->span.count};
-
-    if (t->dimensions < 2 || t->span.count == 0) return m;
-    m.rows = t->shape[0];
-    m.columns = t->span.count / m.rows;
-    m.rank = rank < m.rows ? rank : m.rows;
-    if (m.columns < m.rank) m.rank = m.columns;
-    if (m.rank * (m.rows + m.columns) >= m.rows * m.columns) m.rank = 0;
-    return m;
-}
-
-static size_t p_values(const part *m)
-{
-    return m->rank ? m->rows * m->rank : m->rows * m->columns;
-}
-
-static size_t q_values(const part *m)
-{
-    return m->columns * m->rank;
-}
 
 void tally_powersgd_lengths(const tally_layout *layout, size_t rank, size_t *p,
                             size_t *q)
 {
-    *p = *q = 0;
-    for (size_t k = 0; k < layout->count; k++) {
-        part m = part_of(&layout->tensors[k], rank);
+    part all = {0};
 
-        *p += p_values(&m);
-        *q += q_values(&m);
-    }
-}
-
-static void lay_out(const tally_exchange *x, factors *f)
-{
-    const powersgd *o = x->options;
-
-    for (size_t k = 0; k < x->layout->count; k++) {
-        part *m = &f->parts[k];
-
-        *m = part_of(&x->layout->tensors[k], (size_t)o->rank);
-        m->p = f->p_length;
-        m->q = f->q_length;
-        f->p_length += p_values(m);
-        f->q_length += q_values(m);
-    }
+    for (size_t k = 0; k < layout->count; k++)
+        device_factors_place(&layout->tensors[k], rank, &all);
+    *p = all.p;
+    *q = all.q;
 }
 
 static void draw(const tally_exchange *x, uint64_t step, tally_real *q, size_t length)
@@ -160,18 +112,22 @@ static void revive(const tally_exchange *x, uint64_t step, const part *m)
     }
 }
 
+tally_status powersgd_open_factors(const tally_exchange *x, device_factors *on,
+                                   device *d)
+{
+    return device_factors_open(on, d, x->layout,
+                               (size_t)((const powersgd *)x->options)->rank);
+}
+
 static tally_status open(tally_exchange *x)
 {
     const tally_sum_choice choice = {TALLY_SUM_AUTO};
-    factors *f = calloc(1, sizeof *f + x->layout->count * sizeof *f->parts);
+    factors *f = x->inner = calloc(1, sizeof *f);
 
-    x->inner = f;
     if (!f) return TALLY_FAIL(MEMORY, "no memory for exchange powersgd");
-    TALLY_TRY(blas_buffers_reserve(1));
-    lay_out(x, f);
-    f->p = tally_allocate(f->p_length, sizeof *f->p);
-    if (!f->p)
-        return TALLY_FAIL(MEMORY, "no memory for factors of %zu values", f->p_length);
+    TALLY_TRY(powersgd_open_factors(x, &f->host, &device_host));
+    f->p_length = device_factors_list(&f->host)[x->layout->count].p;
+    f->q_length = device_factors_list(&f->host)[x->layout->count].q;
     TALLY_TRY(tally_state_resize(&x->state, FACTORS, f->q_length));
     draw(x, 0, x->state.at[FACTORS], f->q_length);
     TALLY_TRY(tally_exchange_open_sum(x, &f->p_sum, 0, choice, f->p_length));
@@ -180,29 +136,31 @@ static tally_status open(tally_exchange *x)
 
 /* ---- one step ---- */
 
-static tally_status start(tally_exchange *x, size_t k, uint64_t step, tally_view v)
+tally_status powersgd_begin(tally_exchange *x, device_factors *on, uint64_t step)
 {
     const powersgd *o = x->options;
     factors *f = x->inner;
-    const tally_real *error = x->state.at[ERROR];
-    tally_real *q = x->state.at[FACTORS];
 
-    (void)k;
-    f->v = v.values;
     f->rate = x->rate > 0 ? x->rate : 1;
-    if (!o->warm) draw(x, step, q, f->q_length);
-    tally_memory_add(error, f->rate, x->layout->length, f->v);
-    for (size_t t = 0; t < x->layout->count; t++) {
-        const part *m = &f->parts[t];
+    if (!o->warm) draw(x, step, x->state.at[FACTORS], f->q_length);
+    for (size_t t = 0; o->warm && t < x->layout->count; t++)
+        revive(x, step, device_factors_list(on) + t);
+    return device_factors_set_q(on, x->state.at[FACTORS]);
+}
 
-        if (o->warm) revive(x, step, m);
-        if (m->rank)
-            tally_gemm_nn((tally_product){m->rows, m->rank, m->columns},
-                          f->v + m->first, q + m->q, false, f->p + m->p);
-        else
-            memcpy(f->p + m->p, f->v + m->first, m->rows * m->columns * sizeof *f->p);
-    }
-    return tally_sum_start(&f->p_sum, f->p, f->p_length);
+tally_status powersgd_take(const tally_exchange *x, device_factors *on,
+                           add_residual_arguments a)
+{
+    a.factor = (tally_real)(1 / ((const factors *)x->inner)->rate);
+    return device_factors_multiply(on, a);
+}
+
+tally_status powersgd_send(tally_exchange *x, device_factors *on)
+{
+    factors *f = x->inner;
+
+    TALLY_TRY(device_factors_get_p(on));
+    return tally_sum_start(&f->p_sum, on->p.here, f->p_length);
 }
 
 /* Modified Gram and Schmidt, column by column; a column that depends on those before it
@@ -232,86 +190,63 @@ static void orthogonalise(tally_real *p, size_t rows, size_t r)
     }
 }
 
-static tally_status sum_second_factors(tally_exchange *x)
+tally_status powersgd_finish(tally_exchange *x, device_factors *on,
+                             device_tensors results)
 {
     factors *f = x->inner;
+    const part *parts = device_factors_list(on);
     tally_real *q = x->state.at[FACTORS];
 
-    for (size_t t = 0; t < x->layout->count; t++) {
-        const part *m = &f->parts[t];
-
-        if (!m->rank) continue;
-        orthogonalise(f->p + m->p, m->rows, m->rank);
-        tally_gemm_tn((tally_product){m->columns, m->rank, m->rows}, f->v + m->first,
-                      f->p + m->p, false, q + m->q);
-    }
-    if (f->q_length == 0) return TALLY_OK; /* no matrix is worth factors */
-    return tally_sum_run(&f->q_sum, q, f->q_length);
+    TALLY_TRY(tally_sum_wait(&f->p_sum));
+    for (const part *m = parts; m < parts + x->layout->count; m++)
+        orthogonalise((tally_real *)on->p.here + m->p, m->rows, m->rank);
+    TALLY_TRY(device_factors_project(on, q));
+    if (f->q_length > 0) TALLY_TRY(tally_sum_run(&f->q_sum, q, f->q_length));
+    TALLY_TRY(device_factors_set_q(on, q));
+    return device_factors_expand(
+        on, (low_rank_arguments){.residual = on->residual,
+                                 .rate = (tally_real)f->rate,
+                                 .share = (tally_real)(1 / (double)x->comm->size),
+                                 .tensors = results});
 }
 
-typedef struct residual {
-    tally_real *e, *v; /* e holds the approximation */
-    tally_real rate, share;
-} residual;
-
-static void keep_residual(const void *context, size_t first, size_t end)
-{
-    const residual r = *(const residual *)context;
-
-    for (size_t i = first; i < end; i++) {
-        tally_real a = r.e[i];
-
-        r.e[i] = r.rate * (r.v[i] - r.share * a);
-        r.v[i] = a;
-    }
-}
-
-/* e first holds a, then what a left out. */
-static void take_apart(tally_exchange *x, const part *m)
-{
-    const factors *f = x->inner;
-    tally_real *e = (tally_real *)x->state.at[ERROR] + m->first, *v = f->v + m->first;
-    const tally_real *q = x->state.at[FACTORS];
-    const tally_real share = (tally_real)(1 / (double)x->comm->size);
-    const tally_real rate = (tally_real)f->rate;
-    tally_gemm g =
-        tally_gemm_of(TALLY_NT, (tally_product){m->rows, m->columns, m->rank},
-                      f->p + m->p, q + m->q, e);
-
-    g.reproducible = true; /* every rank computes a */
-    tally_gemm_share(&g);
-    tally_share_range(m->rows * m->columns, 1, keep_residual,
-                      &(residual){e, v, rate, share});
-}
-
-static tally_status finish(tally_exchange *x, size_t k, tally_view *agreed)
+/* The residual stays as it is until the step has succeeded. */
+static tally_status start(tally_exchange *x, size_t, uint64_t step, tally_view v)
 {
     factors *f = x->inner;
 
-    (void)k;
-    TALLY_TRY(tally_sum_wait(&f->p_sum));
-    TALLY_TRY(sum_second_factors(x));
-    for (size_t t = 0; t < x->layout->count; t++) {
-        const part *m = &f->parts[t];
+    f->vector = (device_tensor){
+        {0, x->layout->length},
+        v.values, NULL, 1, DEVICE_REAL
+    };
+    f->host.matrices = v.values;
+    f->host.residual = x->state.at[ERROR];
+    TALLY_TRY(powersgd_begin(x, &f->host, step));
+    TALLY_TRY(powersgd_take(x, &f->host,
+                            (add_residual_arguments){
+                                {&f->vector, 1},
+                                f->vector.span
+    }));
+    return powersgd_send(x, &f->host);
+}
 
-        if (m->rank)
-            take_apart(x, m);
-        else
-            memcpy(f->v + m->first, f->p + m->p, m->rows * m->columns * sizeof *f->p);
-    }
-    *agreed = (tally_view){.values = f->v};
-    return TALLY_OK;
+static tally_status finish(tally_exchange *x, size_t, tally_view *agreed)
+{
+    factors *f = x->inner;
+
+    *agreed = (tally_view){.values = f->host.matrices};
+    return powersgd_finish(x, &f->host, (device_tensors){&f->vector, 1});
 }
 
 /* Values [from, to) of what stands for a matrix: its P, then its Q. */
 static void bill_part(const tally_billed *of, int to, const part *m, tally_span values)
 {
-    size_t weights = m->rows * m->columns;
-    size_t all = p_values(m) + q_values(m);
+    size_t weights = m->span.count;
+    size_t all = low_rank_p_values(m) + low_rank_q_values(m);
     size_t end = values.first + values.count, bytes = values.count * sizeof(tally_real);
     size_t stood_for = end * weights / all - values.first * weights / all;
 
-    tally_bill_add(of->bill, to, (tally_span){m->first, weights},
+    tally_bill_add(of->bill, to, m->span,
                    (tally_bytes){stood_for * sizeof(tally_real), bytes, bytes});
 }
 
@@ -328,13 +263,13 @@ static tally_span meet(tally_span values, size_t at, size_t count)
 static void bill_factors(const tally_billed *of, int to, tally_span values, bool of_q)
 {
     const tally_exchange *x = of->owner;
-    const factors *f = x->inner;
+    const part *parts = device_factors_list(&((const factors *)x->inner)->host);
 
-    for (const part *m = f->parts; m < f->parts + x->layout->count; m++) {
-        tally_span s =
-            of_q ? meet(values, m->q, q_values(m)) : meet(values, m->p, p_values(m));
+    for (const part *m = parts; m < parts + x->layout->count; m++) {
+        tally_span s = of_q ? meet(values, m->q, low_rank_q_values(m))
+                            : meet(values, m->p, low_rank_p_values(m));
 
-        if (of_q) s.first += p_values(m);
+        if (of_q) s.first += low_rank_p_values(m);
         if (s.count) bill_part(of, to, m, s);
     }
 }
@@ -366,7 +301,7 @@ static void close(tally_exchange *x)
     if (!f) return;
     tally_sum_close(&f->p_sum);
     tally_sum_close(&f->q_sum);
-    free(f->p);
+    device_factors_close(&f->host);
     free(f);
 }
 

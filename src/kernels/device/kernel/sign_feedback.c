@@ -26,7 +26,7 @@ INLINE tally_real sum_magnitudes(const tally_real *v, size_t at)
     UNROLLED
     for (size_t k = 0; k < WORD_VECTORS; k++)
         magnitudes[k] = lanes_magnitude(lanes_get(v, at + k * TALLY_LANES));
-    return sum_word(magnitudes);
+    return sum_vectors(magnitudes, WORD_VECTORS);
 }
 
 /* The same, after it has zeroed the values that count as zero. */

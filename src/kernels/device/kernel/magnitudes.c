@@ -42,7 +42,7 @@ KERNEL_FUNCTION kernel_magnitudes(const void *arguments, size_t first, size_t en
             else
                 add_magnitudes(own, count, false, sums);
         }
-        const tally_real sum = sum_word(sums);
+        const tally_real sum = sum_vectors(sums, WORD_VECTORS);
 
         if (THREAD == 0) a.sums[item] = sum;
     }

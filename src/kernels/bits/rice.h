@@ -6,10 +6,10 @@
  * is within about 0.1 bits of their entropy, log2(e n / c).  Golomb, Run-length Encodings,
  * 1966. */
 
-#ifndef TALLY_CODEC_RICE_H
-#define TALLY_CODEC_RICE_H
+#ifndef TALLY_KERNELS_BITS_RICE_H
+#define TALLY_KERNELS_BITS_RICE_H
 
-#include "parallel/codec/pack.h"
+#include "kernels/bits/packer.h"
 
 #include <endian.h>
 #include <string.h>

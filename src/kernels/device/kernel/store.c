@@ -30,6 +30,22 @@ INLINE void mask_block(const uint64_t *mask, size_t count, tally_real *own)
     }
 }
 
+/* With the roundings of the aggregate `mean`, for which each row, times their number, estimates the sum. */
+INLINE void sum_rows(device_type type, half_rows rows, size_t first, size_t count,
+                     tally_real *own)
+{
+    const tally_real n = (tally_real)rows.count;
+
+    EACH_OWN (k, i, 0, count)
+        own[k] = n * read_value(type, rows.at, first + i);
+    for (size_t r = 1; r < rows.count; r++)
+        EACH_OWN (k, i, 0, count)
+            own[k] += n * read_value(type, rows.at, r * rows.stride + first + i);
+    if (rows.count == 1) return;
+    EACH_OWN (k, i, 0, count)
+        own[k] /= n;
+}
+
 KERNEL_FUNCTION kernel_store(const void *arguments, size_t first, size_t end)
 {
     store_arguments a = *(const store_arguments *)arguments;
@@ -44,6 +60,8 @@ KERNEL_FUNCTION kernel_store(const void *arguments, size_t first, size_t end)
         if (a.values) {
             EACH_OWN (k, i, 0, count)
                 own[k] = a.values[start - a.span.first + i];
+        } else if (a.rows.at) {
+            WITH_HALF_TYPE(a.rows.type, sum_rows, a.rows, start, count, own);
         } else if (a.bits) {
             expand_block(a.bits + start / WORD, count, own);
         }

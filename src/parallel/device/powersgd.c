@@ -1,0 +1,75 @@
+/* powersgd.c — PowerSGD on a program's tensors.  Only the factors, and the tensors that have none, leave a GPU.
+ *
+ * During a step the residual's memory holds M, so the device needs no other vector.  The approximation is computed
+ * twice, for the new residual and for the tensors, and is never stored itself. */
+
+#include "parallel/exchange/powersgd.h"
+
+#include "parallel/device/device_exchange.h"
+#include "parallel/exchange/exchange.h"
+
+enum { ERROR_SLOT = 0 };
+
+static bool suits(const device_exchange *e)
+{
+    return e->gradient->exchange->ops == &tally_exchange_powersgd;
+}
+
+static tally_status open(device_exchange *e)
+{
+    return powersgd_open_factors(e->gradient->exchange, e->inner, e->device);
+}
+
+static void close(device_exchange *e)
+{
+    device_factors_close(e->inner);
+}
+
+static tally_status begin(device_exchange *e)
+{
+    device_factors *f = e->inner;
+
+    f->matrices = f->residual = device_state_slot(&e->state, ERROR_SLOT);
+    return powersgd_begin(e->gradient->exchange, f, e->gradient->round);
+}
+
+static tally_status take(device_exchange *e, device_tensors tensors, tally_span span)
+{
+    const add_residual_arguments a = {tensors, span, .nonzero = e->nonzeros.bits,
+                                      .has_zeros = e->nonzeros.flags.there};
+
+    return powersgd_take(e->gradient->exchange, e->inner, a);
+}
+
+static tally_status start(device_exchange *e, size_t first)
+{
+    TALLY_TRY(
+        device_nonzeros_download_flags(&e->nonzeros, device_exchange_unsent(e, first)));
+    e->gradient->unsent = 0;
+    return powersgd_send(e->gradient->exchange, e->inner);
+}
+
+static tally_status finish(device_exchange *e)
+{
+    e->result = (device_result){e->device};
+    e->gradient->unfinished = 0;
+    TALLY_TRY(device_exchange_agree_on_zeros(e));
+    return powersgd_finish(e->gradient->exchange, e->inner, (device_tensors){0});
+}
+
+static tally_status store(device_exchange *e, device_tensors tensors)
+{
+    return device_factors_expand(
+        e->inner, (low_rank_arguments){.tensors = tensors, .mask = e->result.mask});
+}
+
+const device_method device_method_powersgd = {.suits = suits,
+                                              .has_kernels = true,
+                                              .inner_bytes = sizeof(device_factors),
+                                              .open = open,
+                                              .begin = begin,
+                                              .take = take,
+                                              .start = start,
+                                              .finish = finish,
+                                              .store = store,
+                                              .close = close};
