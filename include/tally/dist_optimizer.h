@@ -143,6 +143,25 @@ TALLY_API tally_status tally_dist_optimizer_open(tally_dist_optimizer *o,
 TALLY_API tally_status tally_dist_optimizer_step(tally_dist_optimizer *o, double lr,
                                                  const tally_real *g, tally_real *w);
 
+/* After open: whether the next function accepts the method.  That holds for a parameter server, and for the rounds
+ * of DiLoCo and SparseLoCo with the optimizer sgd: in general for mix outer or streaming without a delay, fragments or
+ * groups, with the outer optimizer sgd or nesterov and no weight decay.  Local. */
+TALLY_API bool tally_dist_optimizer_takes_cuda(const tally_dist_optimizer *o);
+
+/* The same step for g and w in the memory of one NVIDIA GPU.  The stream, and the failures of CUDA, are as for
+ * tally_sync_reduce_cuda; TALLY_UNSUPPORTED is also returned for another method.
+ *
+ * The state moves to the GPU, which encodes and decodes the messages.  The results have the same bits as with host
+ * memory, so ranks may use either, and may change between steps.  All other calls take host memory. */
+TALLY_API tally_status tally_dist_optimizer_step_cuda(tally_dist_optimizer *o,
+                                                      double lr, const tally_real *g,
+                                                      tally_real *w, void *stream);
+
+/* As tally_sync_allocator.  Before the first step on a GPU. */
+TALLY_API void tally_dist_optimizer_allocator(
+    tally_dist_optimizer *o, void *(*allocate)(void *context, size_t bytes),
+    void (*release)(void *context, void *at), void *context);
+
 /* Whether the next step only applies this rank's gradient: it is within a round of mix outer,
  * with the optimizer sgd and without groups.  A program may then update its weights itself, with any
  * decay, and pass NULL as g and w.  The next step that gets w checks that it is finite.  Local. */

@@ -54,6 +54,7 @@ target_link_libraries(test_device_warps PRIVATE device_emulator)
 tally_test(device_kernels device/kernels.c device/mock.c IN double)
 target_link_libraries(test_device_kernels PRIVATE device_emulator)
 tally_test(device_sync device/sync.c device/loop.c device/mock.c TIER ci IN sanitize:all double SECONDS 15)
+tally_test(device_weights device/weights.c device/mock.c TIER ci IN sanitize:all double SECONDS 15)
 
 # ---- the CUDA device ----
 

@@ -75,6 +75,18 @@ static tally_status yield_and_serve(tally_dist_optimizer *o)
 
 /* ---- the trainer's side ---- */
 
+/* The program's weights serve as the workspace, since the device has a copy of them. */
+static tally_status take_gpu_gradient(tally_dist_optimizer *o, double factor)
+{
+    dist_gpu *gpu = &o->gpu;
+    const tally_span all = {0, o->objective.layout.length};
+
+    TALLY_TRY(o->g
+                  ? device_add(gpu->device, all, NULL, (tally_real)factor, o->g, gpu->w)
+                  : device_clear(gpu->device, gpu->w, dist_vector_bytes(o)));
+    return device_worker_take(&gpu->worker, gpu->w);
+}
+
 static tally_status gradient(tally_objective *f, const tally_real *w, tally_samples s,
                              tally_real *g, tally_listener listener, tally_score *score)
 {
@@ -83,11 +95,12 @@ static tally_status gradient(tally_objective *f, const tally_real *w, tally_samp
     o->pulled = w;
     o->listener = listener;
     TALLY_TRY(yield_and_serve(o));
-    if (!o->servers_optimize)
-        return dist_copy_gradient(o, s.weight * o->lr, g, listener, score);
-    o->program.rate = o->lr_factor * o->lr;
-    return dist_copy_gradient(o, s.weight, g, listener,
-                              o->g ? score : &(tally_score){0});
+    const double factor = o->servers_optimize ? s.weight : s.weight * o->lr;
+
+    if (o->gpu.w) TALLY_TRY(take_gpu_gradient(o, factor));
+    if (o->servers_optimize) o->program.rate = o->lr_factor * o->lr;
+    return dist_copy_gradient(o, factor, o->gpu.w ? NULL : g, listener,
+                              o->g || !o->servers_optimize ? score : &(tally_score){0});
 }
 
 static tally_status after_step(tally_run *run, const tally_score *score, double rate,
@@ -183,29 +196,53 @@ static tally_status open(tally_dist_optimizer *o)
     TALLY_TRY(check_only_server(o->comm));
     if (o->servers_optimize) TALLY_TRY(tally_agree(o->comm, open_server_optimizer(o)));
     ((tally_server *)o->run.trainer_options)->has_program_loops = true;
+    ((tally_server *)o->run.trainer_options)->on_device = &o->gpu.worker;
     o->run.schedule.rate = 1; /* each push has its own */
     o->ops.gradient = gradient;
     o->run.after_step = after_step;
     return coroutine_resume(&o->trainer);
 }
 
-static tally_status check_unchanged(const tally_dist_optimizer *o, const tally_real *w)
+static tally_status refuse_changed_weights(void)
 {
-    if (memcmp(w, o->pulled, dist_vector_bytes(o)) == 0) return TALLY_OK;
     return TALLY_FAIL(MISMATCH, "the weights were changed between two steps, but the "
                                 "parameter server accepts only updates");
 }
 
-static tally_status step(tally_dist_optimizer *o, tally_real *w)
+static tally_status push_and_pull(tally_dist_optimizer *o)
 {
-    TALLY_TRY(check_unchanged(o, w));
     TALLY_TRY(coroutine_resume(&o->trainer));
     if (o->trainer.ended)
         return TALLY_FAIL(UNSUPPORTED, "the parameter server has reached its limit of "
                                        "updates: finish, and open another optimizer");
     o->pushes++;
+    return TALLY_OK;
+}
+
+static tally_status step(tally_dist_optimizer *o, tally_real *w)
+{
+    if (memcmp(w, o->pulled, dist_vector_bytes(o)) != 0)
+        return refuse_changed_weights();
+    TALLY_TRY(push_and_pull(o));
     memcpy(w, o->pulled, dist_vector_bytes(o));
     return TALLY_OK;
+}
+
+/* Also after a failure, w has weights again. */
+static tally_status step_on_gpu(tally_dist_optimizer *o, tally_real *w)
+{
+    dist_gpu *gpu = &o->gpu;
+    bool has_changed;
+
+    TALLY_TRY(gpu->failure = dist_gpu_inspect(o, w, gpu->worker.known, &has_changed));
+    if (has_changed) return refuse_changed_weights();
+    tally_status status = push_and_pull(o);
+
+    if (!status) status = gpu->failure = device_worker_update(&gpu->worker);
+    const tally_status copied = device_copy(gpu->device, DEVICE_WITHIN, w,
+                                            gpu->worker.known, dist_vector_bytes(o));
+
+    return status ? status : (gpu->failure = copied);
 }
 
 static tally_status stop_if_all_arrived(tally_dist_optimizer *o)
@@ -252,4 +289,4 @@ static tally_status finish(tally_dist_optimizer *o, tally_real *w)
     return job_counters_log_ranks(&counters, counters.step, &o->run.result);
 }
 
-const dist_driver dist_asynchronous = {open, step, finish};
+const dist_driver dist_asynchronous = {open, step, finish, step_on_gpu};

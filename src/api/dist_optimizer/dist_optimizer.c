@@ -225,11 +225,10 @@ static tally_status check_running(tally_dist_optimizer *o)
 {
     if (!o->driver) return TALLY_FAIL(OPTION, "the optimizer is not open");
     if (o->finishing) return TALLY_FAIL(OPTION, "the optimizer has finished");
-    return o->trainer.ended ? coroutine_resume(&o->trainer) : TALLY_OK;
+    return o->trainer.ended ? coroutine_resume(&o->trainer) : dist_gpu_check(o);
 }
 
-tally_status tally_dist_optimizer_step(tally_dist_optimizer *o, double lr,
-                                       const tally_real *g, tally_real *w)
+static tally_status begin_step(tally_dist_optimizer *o, double lr, const tally_real *g)
 {
     TALLY_TRY(check_running(o));
     if (!(lr >= 0) || isinf(lr))
@@ -237,12 +236,28 @@ tally_status tally_dist_optimizer_step(tally_dist_optimizer *o, double lr,
                           "the learning rate must be finite and not negative, "
                           "but is %g",
                           lr);
-    if (!w && (g || !tally_dist_optimizer_is_local(o)))
-        return TALLY_FAIL(OPTION, "this step needs the weights, but w is NULL");
     o->g = g;
     o->lr = lr;
     o->run.mix.terms.steps = o->run.steps; /* a merge has changed it */
+    return TALLY_OK;
+}
+
+tally_status tally_dist_optimizer_step(tally_dist_optimizer *o, double lr,
+                                       const tally_real *g, tally_real *w)
+{
+    TALLY_TRY(begin_step(o, lr, g));
+    if (!w && (g || !tally_dist_optimizer_is_local(o)))
+        return TALLY_FAIL(OPTION, "this step needs the weights, but w is NULL");
+    if (w) TALLY_TRY(dist_gpu_fetch(o));
     return o->driver->step(o, w);
+}
+
+tally_status tally_dist_optimizer_step_cuda(tally_dist_optimizer *o, double lr,
+                                            const tally_real *g, tally_real *w,
+                                            void *stream)
+{
+    TALLY_TRY(begin_step(o, lr, g));
+    return dist_step_on_gpu(o, w, stream);
 }
 
 tally_status tally_dist_optimizer_merge(tally_dist_optimizer *o, tally_real *w)
@@ -254,6 +269,7 @@ tally_status tally_dist_optimizer_merge(tally_dist_optimizer *o, tally_real *w)
         !tally_provides(&mix->ops->about, NULL, "averaged_rounds"))
         return TALLY_FAIL(UNSUPPORTED,
                           "only the rounds of mix outer or streaming can be merged");
+    TALLY_TRY(dist_gpu_fetch(o));
     o->g = NULL;
     o->lr = 0;
     mix->terms.steps = o->run.step + 1;
@@ -263,6 +279,7 @@ tally_status tally_dist_optimizer_merge(tally_dist_optimizer *o, tally_real *w)
 tally_status tally_dist_optimizer_finish(tally_dist_optimizer *o, tally_real *w)
 {
     TALLY_TRY(check_running(o));
+    TALLY_TRY(dist_gpu_fetch(o));
     o->finishing = true;
     o->g = NULL;
     o->lr = 0;
@@ -275,7 +292,8 @@ void tally_dist_optimizer_close(tally_dist_optimizer *o)
 {
     if (!o) return;
     const bool has_failed_alone =
-        o->trainer.status && !o->trainer.error.agreed && o->comm->size > 1;
+        (o->gpu.failure || (o->trainer.status && !o->trainer.error.agreed)) &&
+        o->comm->size > 1;
 
     coroutine_close(&o->trainer);
     if (o->arrivals.task.comm) tally_gather_close(&o->arrivals);
@@ -283,6 +301,7 @@ void tally_dist_optimizer_close(tally_dist_optimizer *o)
 
     if (shares_watch) o->run.watched = false;
     tally_run_close(&o->run);
+    dist_gpu_close(&o->gpu);
     if (has_failed_alone)
         o->comm->ragged = true; /* the others may wait for this rank */
     if (shares_watch) tally_watch_close(o->comm); /* which may be its last user */

@@ -15,7 +15,9 @@
 #include "plan/cost/choice.h"
 #include "plan/request/settings.h"
 #include "run/config/config.h"
+#include "train/other/local/device_rounds.h"
 #include "train/server/server.h"
+#include "train/server/worker/device_worker.h"
 
 /* What differs between the synchronous trainer and the parameter server. */
 typedef struct dist_driver {
@@ -23,9 +25,24 @@ typedef struct dist_driver {
     tally_status (*step)(tally_dist_optimizer *o, tally_real *w);
     /* o->arrivals has been started with this rank's step count. */
     tally_status (*finish)(tally_dist_optimizer *o, tally_real *w);
+    tally_status (*step_on_gpu)(tally_dist_optimizer *o,
+                                tally_real *w); /* once the state is there */
 } dist_driver;
 
 extern const dist_driver dist_synchronous, dist_asynchronous;
+
+/* For weights in the memory of a GPU: see gpu.c. */
+typedef struct dist_gpu {
+    device_allocator allocator;
+    device *device; /* owned; NULL until the first such step */
+    device_arena arena;
+    device_mirror flag;
+    device_rounds rounds;
+    device_worker worker;
+    tally_real *w;        /* of the current call; NULL: it has host memory */
+    bool has_diverged;    /* a gradient or the weights were not finite */
+    tally_status failure; /* outside of the trainer; the state may then be lost */
+} dist_gpu;
 
 struct tally_dist_optimizer {
     settings request; /* only the options that the program has set */
@@ -48,7 +65,8 @@ struct tally_dist_optimizer {
     tally_gather arrivals; /* of the ranks at finish */
     bool finishing;
     bool was_local; /* the last step got no weights to check */
-    double lr_sum;  /* of the synchronous steps since open */
+    dist_gpu gpu;
+    double lr_sum; /* of the synchronous steps since open */
 
     /* The arguments of the current call; borrowed. */
     const tally_real *initial, *g; /* g NULL: zeros */
@@ -77,6 +95,27 @@ tally_status dist_copy_gradient(const tally_dist_optimizer *o, double factor,
 
 /* Gives synchronous steps the zero mask that the run's exchange needs now.  Collective. */
 tally_status dist_open_zeros(tally_dist_optimizer *o);
+
+/* ---- gpu.c ---- */
+
+/* Makes o take its steps for a GPU on that device, which it then owns.  Before the first of them. */
+tally_status dist_use_device(tally_dist_optimizer *o, device *d);
+
+/* For o->g and o->lr. */
+tally_status dist_step_on_gpu(tally_dist_optimizer *o, tally_real *w, void *stream);
+
+/* Runs the kernel `inspect` on whole vectors, and waits. */
+tally_status dist_gpu_inspect(tally_dist_optimizer *o, const tally_real *x,
+                              const tally_real *y, bool *is_found);
+
+/* Repeats o->gpu.failure. */
+tally_status dist_gpu_check(const tally_dist_optimizer *o);
+
+/* Precedes any use of the trainer's state on the host. */
+tally_status dist_gpu_fetch(tally_dist_optimizer *o);
+
+/* After the run, whose messages may be in its memory. */
+void dist_gpu_close(dist_gpu *gpu);
 
 static inline size_t dist_vector_bytes(const tally_dist_optimizer *o)
 {

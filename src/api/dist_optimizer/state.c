@@ -68,6 +68,7 @@ tally_status tally_dist_optimizer_save(tally_dist_optimizer *o, void **bytes,
 
     if (!o->driver) return TALLY_FAIL(OPTION, "the optimizer is not open");
     if (o->trainer.ended && !o->finishing) TALLY_TRY(coroutine_resume(&o->trainer));
+    if (o->driver == &dist_synchronous) TALLY_TRY(dist_gpu_fetch(o));
     TALLY_TRY(tally_mix_pause(&o->run.mix));
     describe(o, &state);
     tally_progress_enter(o->comm); /* a server updates the state in that thread */

@@ -9,6 +9,7 @@
 #include "run/health/replicas.h"
 #include "train/common/learner/learner.h"
 #include "train/other/local/mix.h"
+#include "train/other/local/rounds.h"
 #include "train/synchronous/report.h"
 
 #include <inttypes.h>
@@ -81,29 +82,96 @@ static tally_status check_weights(tally_dist_optimizer *o, tally_real *w)
     return replicas_check_program(&r, rates);
 }
 
+/* w: the weights that the trainer updates; NULL: it makes no pass over them. */
+static tally_status resume_trainer(tally_dist_optimizer *o, tally_real *w)
+{
+    o->run.learner->w = w;
+    o->run.learner->zeros = o->zeros.exchange ? &o->zeros : NULL;
+    o->run.schedule.rate = o->lr;
+    const tally_status status = coroutine_resume(&o->trainer);
+
+    o->run.learner->w = o->run.w;
+    o->lr_sum += o->lr;
+    return status;
+}
+
+static bool is_check_due(const tally_dist_optimizer *o)
+{
+    return o->run.step % o->run.options->replica_every == 0 &&
+           !tally_mix_differs(&o->run.mix, o->run.step);
+}
+
 /* Without a mix, the ranks agree on a step before they apply it, so w is updated in place. */
 static tally_status step(tally_dist_optimizer *o, tally_real *w)
 {
     const bool in_place =
         !w || (o->trainer.started && !o->finishing && !o->run.mix.ops->mix);
 
-    if (in_place)
-        o->run.learner->w = w;
-    else
-        memcpy(o->run.w, w, dist_vector_bytes(o));
-    o->run.learner->zeros = o->zeros.exchange ? &o->zeros : NULL;
-    o->run.schedule.rate = o->lr;
-    const tally_status status = coroutine_resume(&o->trainer);
+    if (!in_place) memcpy(o->run.w, w, dist_vector_bytes(o));
+    const tally_status status = resume_trainer(o, in_place ? w : o->run.w);
 
-    o->run.learner->w = o->run.w;
     o->was_local = !w;
     TALLY_TRY(status);
     if (!in_place) memcpy(w, o->run.w, dist_vector_bytes(o));
-    o->lr_sum += o->lr;
-    const bool is_due = o->run.step % o->run.options->replica_every == 0 &&
-                        !tally_mix_differs(&o->run.mix, o->run.step);
+    return is_check_due(o) || o->finishing ? check_weights(o, w) : TALLY_OK;
+}
 
-    return is_due || o->finishing ? check_weights(o, w) : TALLY_OK;
+static tally_status copy_vector(tally_dist_optimizer *o, device_direction direction,
+                                tally_real *to, const tally_real *from)
+{
+    device *d = o->gpu.device;
+
+    return o->gpu.failure = device_finish(
+               d, device_copy(d, direction, to, from, dist_vector_bytes(o)));
+}
+
+/* As `gradient` does on the host. */
+static tally_status look_for_divergence(tally_dist_optimizer *o, const tally_real *w)
+{
+    bool *has_diverged = &o->gpu.has_diverged;
+
+    if (o->g && !*has_diverged)
+        TALLY_TRY(dist_gpu_inspect(o, o->g, NULL, has_diverged));
+    return o->was_local && !*has_diverged ? dist_gpu_inspect(o, w, NULL, has_diverged)
+                                          : TALLY_OK;
+}
+
+/* The ranks' next agreement ends the run, and names the tensor from the trainer's own vectors. */
+static tally_status step_after_divergence(tally_dist_optimizer *o, tally_real *w)
+{
+    const size_t length = o->objective.layout.length;
+    TALLY_SCOPED tally_real *copies = tally_allocate(2 * length, sizeof *copies);
+
+    if (!copies)
+        return o->gpu.failure =
+                   TALLY_FAIL(MEMORY, "no memory for a copy of %zu weights", length);
+    TALLY_TRY(dist_gpu_fetch(o));
+    TALLY_TRY(copy_vector(o, DEVICE_DOWNLOAD, copies, w));
+    if (o->g) TALLY_TRY(copy_vector(o, DEVICE_DOWNLOAD, copies + length, o->g));
+    if (o->g) o->g = copies + length;
+    TALLY_TRY(step(o, copies));
+    return copy_vector(o, DEVICE_UPLOAD, w, copies);
+}
+
+/* When the check is due, each rank has copied the same x to its weights, so the check does not change them. */
+static tally_status step_on_gpu(tally_dist_optimizer *o, tally_real *w)
+{
+    const descend_arguments a = {
+        {0, o->objective.layout.length},
+        w, NULL, o->g, (tally_real)o->lr
+    };
+
+    TALLY_TRY(o->gpu.failure = look_for_divergence(o, w));
+    if (o->gpu.has_diverged) return step_after_divergence(o, w);
+    if (o->g)
+        TALLY_TRY(o->gpu.failure = device_run(o->gpu.device, KERNEL_descend, &a,
+                                              device_items(a.span)));
+    o->was_local = false;
+    o->gpu.rounds.w = w;
+    TALLY_TRY(resume_trainer(o, NULL));
+    if (!is_check_due(o)) return TALLY_OK;
+    TALLY_TRY(copy_vector(o, DEVICE_DOWNLOAD, o->run.w, w));
+    return check_weights(o, o->run.w);
 }
 
 bool tally_dist_optimizer_is_local(const tally_dist_optimizer *o)
@@ -126,8 +194,15 @@ tally_status tally_dist_optimizer_common(const tally_dist_optimizer *o, tally_re
         return TALLY_FAIL(
             UNSUPPORTED,
             "only the rounds of mix outer or streaming have common weights");
-    memcpy(w, shared, dist_vector_bytes(o));
-    return TALLY_OK;
+    TALLY_TRY(dist_gpu_check(o));
+    const mix_rounds *r = o->run.mix.inner;
+    const bool is_on_gpu = o->gpu.rounds.mix && r->on_device;
+    device *d = is_on_gpu ? o->gpu.device : &device_host;
+
+    return device_finish(
+        d, device_copy(d, DEVICE_DOWNLOAD, w,
+                       is_on_gpu ? device_rounds_vector(r->on_device, shared) : shared,
+                       dist_vector_bytes(o)));
 }
 
 static tally_status check_step_counts(tally_dist_optimizer *o)
@@ -157,4 +232,4 @@ static tally_status finish(tally_dist_optimizer *o, tally_real *w)
     return step(o, w);
 }
 
-const dist_driver dist_synchronous = {open, step, finish};
+const dist_driver dist_synchronous = {open, step, finish, step_on_gpu};

@@ -131,13 +131,20 @@ tally_status tally_coding_push(tally_coding *c, tally_piece piece, double rate,
     return TALLY_OK;
 }
 
-/* a */
-static tally_real share_of(const tally_codec *k, size_t count)
+size_t tally_coding_reply_block(const tally_coding *c)
 {
+    return c->room ? 0 : BLOCK;
+}
+
+/* a */
+tally_real tally_coding_reply_share(const tally_coding *c, size_t count)
+{
+    const tally_codec *k = &c->down;
     double omega = k->ops->distortion(k, count);
 
-    return k->biased || omega <= 0.5 || isinf(omega) ? 1
-                                                     : (tally_real)(1 / (1 + omega));
+    return c->undamped || k->biased || omega <= 0.5 || isinf(omega)
+               ? 1
+               : (tally_real)(1 / (1 + omega));
 }
 
 static inline tally_real predict(tally_prediction p, size_t i)
@@ -230,7 +237,7 @@ static tally_status code_reply(reply_job r, size_t *bytes)
 
     if (r.out) *bytes = size;
     if (count == 0) return TALLY_OK;
-    r.share = c->undamped ? 1 : share_of(&c->down, count);
+    r.share = tally_coding_reply_share(c, count);
     if (c->room) return code_values(&r, 0, count, 0, bytes, c->room);
     if (*bytes != size)
         return TALLY_FAIL(FORMAT, "a reply has %zu bytes for %zu weights, expected %zu",

@@ -57,4 +57,10 @@ tally_status tally_coding_reply(tally_coding *c, tally_piece piece,
 tally_status tally_coding_follow(tally_coding *c, tally_piece piece,
                                  const void *message, size_t bytes, tally_real *known);
 
+/* The values of such a block; 0: a reply is one message. */
+size_t tally_coding_reply_block(const tally_coding *c);
+
+/* The fraction of a decoded reply of `count` values by which `known` moves. */
+tally_real tally_coding_reply_share(const tally_coding *c, size_t count);
+
 #endif

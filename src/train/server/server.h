@@ -44,8 +44,9 @@ typedef struct tally_server { /* options of the trainer */
     uint64_t after;
     int compensate; /* compensate.c */
     double lambda, keep;
-    char *record, *replay;         /* arrivals.c */
-    const server_program *program; /* borrowed, set before training; may be NULL */
+    char *record, *replay;           /* arrivals.c */
+    const server_program *program;   /* borrowed, set before training; may be NULL */
+    struct device_worker *on_device; /* likewise: for a worker that may use a GPU */
     /* The workers are loops of a program, which may be waiting for each other.  They cannot be
      * drained, so a divergence is an error of the rank that finds it. */
     bool has_program_loops;

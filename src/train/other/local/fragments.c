@@ -45,6 +45,10 @@ bool mix_fragment_next(mix_fragment f, size_t *visited, tally_span *s)
 {
     const tally_exchange *x = exchange_of(f);
 
+    if (f.count == 1) {
+        *s = (tally_span){0, x->layout->length};
+        return (*visited)++ == 0;
+    }
     while (*visited < x->plan_count) {
         const size_t k = x->plan_count - ++*visited;
 
@@ -61,6 +65,7 @@ tally_status mix_fragment_send(mix_fragment f, uint64_t round, double share)
     const tally_step t = {.number = round, .rate = r->rate, .share = share};
     tally_span s;
 
+    if (r->on_device) return device_rounds_send(r->on_device, round, share);
     for (size_t k = 0; mix_fragment_next(f, &k, &s);)
         for (size_t i = s.first; i < s.first + s.count; i++)
             r->v[i] *= (tally_real)share;
@@ -81,6 +86,7 @@ tally_status mix_fragment_receive(mix_fragment f)
 {
     tally_exchange *x = exchange_of(f);
 
+    if (f.rounds->on_device) return device_rounds_receive(f.rounds->on_device);
     for (size_t k = x->plan_count; k-- > 0;) {
         tally_view agreed = {0};
 
@@ -98,6 +104,7 @@ tally_status mix_fragment_apply(mix_fragment f, uint64_t round)
     const tally_step t = {.number = round, .rate = r->rate};
     tally_span s;
 
+    if (r->on_device) return device_rounds_apply(r->on_device);
     r->common.g = r->v;
     for (size_t k = 0; mix_fragment_next(f, &k, &s);)
         TALLY_TRY(tally_learner_apply(&r->common, &t, s, (tally_view){.values = r->v}));

@@ -16,7 +16,8 @@ typedef struct mix_fragment {
  * many for each of `count` fragments. */
 tally_status mix_fragments_plan(mix_rounds *r, size_t count);
 
-/* The fragment's buckets, last first: for (size_t k = 0; mix_fragment_next(f, &k, &s);) */
+/* The fragment's buckets, last first, or a single fragment as one span:
+ * for (size_t k = 0; mix_fragment_next(f, &k, &s);) */
 bool mix_fragment_next(mix_fragment f, size_t *visited, tally_span *s);
 
 /* Sends share times the fragment of rounds->v, in round number `round` from 1.  That part of v

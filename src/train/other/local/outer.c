@@ -131,7 +131,7 @@ static tally_status receive(tally_mix *m)
 {
     mix_rounds *r = m->inner;
 
-    if (r->sync.unfinished) *number(m, RECEIVED) = 1;
+    if (mix_rounds_is_in_flight(r)) *number(m, RECEIVED) = 1;
     return mix_rounds_receive(r);
 }
 
@@ -204,13 +204,15 @@ static tally_status end_now(tally_mix *m, bool is_last, tally_real *w)
 {
     mix_rounds *r = m->inner;
     const outer *o = m->options;
+    const tally_span all = {0, m->layout->length};
+    device *d = mix_rounds_device(r);
     const tally_real *x, *from;
 
+    w = mix_rounds_weights(r, w);
     TALLY_TRY(move(m)); /* with delay alone there is something */
     TALLY_TRY(mix_rounds_place(r, &x));
     from = o->delay ? m->state.at[START] : x;
-    for (size_t i = 0; i < m->layout->length; i++)
-        r->v[i] = from[i] - w[i];
+    TALLY_TRY(device_add(d, all, from, -1, w, mix_rounds_there(r, r->v)));
     TALLY_TRY(send(m));
     if (is_last && o->last == LAST_AVERAGE) {
         TALLY_TRY(move_to_average(m, &x));
@@ -218,7 +220,7 @@ static tally_status end_now(tally_mix *m, bool is_last, tally_real *w)
         TALLY_TRY(move(m));
         TALLY_TRY(mix_rounds_place(r, &x));
     }
-    memcpy(w, x, m->layout->length * sizeof *w);
+    TALLY_TRY(device_copy(d, DEVICE_WITHIN, w, x, all.count * sizeof *w));
     if (!o->delay) return TALLY_OK;
     memcpy(m->state.at[START], x, m->layout->length * sizeof *w);
     memset(m->state.at[PULLED], 0, m->layout->length * sizeof *w);

@@ -117,9 +117,14 @@ static tally_step step_of(const mix_rounds *r, uint64_t later)
 
 tally_status mix_rounds_place(mix_rounds *r, const tally_real **x)
 {
+    const tally_rule *outer = r->common.rule;
     tally_step t = step_of(r, 1);
 
-    return tally_learner_place(&r->common, &t, x);
+    if (!r->on_device &&
+        !tally_provides(&outer->ops->about, outer->options, "gradient_at_weights"))
+        return tally_learner_place(&r->common, &t, x);
+    *x = mix_rounds_there(r, r->common.w);
+    return TALLY_OK;
 }
 
 tally_real *mix_rounds_unsent(const mix_rounds *r)
@@ -152,11 +157,12 @@ tally_status mix_rounds_send(mix_rounds *r, double share)
 
     r->sent = step_of(r, 1);
     r->sent.share = share;
+    ++*r->count;
+    if (r->on_device) return device_rounds_send(r->on_device, r->sent.number, share);
     TALLY_TRY(gradient_sync_begin(&r->sync, r->sent.number - 1, r->rate, &v));
     for (size_t i = 0; i < r->common.f->layout.length; i++)
         v[i] = r->v[i] * (tally_real)share;
     TALLY_TRY(tally_learner_submit(&r->common, &r->sent, v));
-    ++*r->count;
     return gradient_sync_ready(&r->sync, 0);
 }
 
@@ -171,8 +177,9 @@ void mix_rounds_remove_copies(mix_rounds *r, tally_span s)
 
 tally_status mix_rounds_receive(mix_rounds *r)
 {
-    const bool is_pending = r->sync.unfinished > 0;
+    const bool is_pending = mix_rounds_is_in_flight(r);
 
+    if (r->on_device) return device_rounds_receive(r->on_device);
     TALLY_TRY(gradient_sync_finish_into(&r->sync, r->v));
     if (is_pending)
         mix_rounds_remove_copies(r, (tally_span){0, r->sync.exchange->layout->length});
@@ -183,6 +190,7 @@ tally_status mix_rounds_apply(mix_rounds *r)
 {
     tally_step t = step_of(r, 0);
 
+    if (r->on_device) return device_rounds_apply(r->on_device);
     r->common.g = r->v;
     return tally_learner_apply(&r->common, &t,
                                (tally_span){0, r->sync.exchange->layout->length},

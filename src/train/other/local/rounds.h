@@ -9,6 +9,7 @@
 #include "base/allocation.h"
 #include "parallel/buckets/gradient_sync.h"
 #include "train/common/learner/learner.h"
+#include "train/other/local/device_rounds.h"
 
 /* A clause for a mix whose last round bypasses the outer optimizer. */
 #define MIX_NEEDS_PLAIN_MEAN                                                           \
@@ -18,12 +19,13 @@
 typedef struct mix_rounds {
     tally_learner common; /* its weights are x; a round is its pseudo-gradient */
     gradient_sync sync;
-    tally_step sent;    /* the round that was sent last */
-    tally_real *v;      /* this rank's update, then the exchanged one */
-    double *count;      /* of rounds sent: state of the mix */
-    double rate;        /* of the outer optimizer */
-    int members;        /* the ranks or groups that have an update of their own */
-    tally_arena memory; /* also of the mix */
+    tally_step sent;          /* the round that was sent last */
+    tally_real *v;            /* this rank's update, then the exchanged one */
+    double *count;            /* of rounds sent: state of the mix */
+    double rate;              /* of the outer optimizer */
+    int members;              /* the ranks or groups that have an update of their own */
+    tally_arena memory;       /* also of the mix */
+    device_rounds *on_device; /* borrowed; NULL: the vectors are on the host */
     /* Set by a mix that needs them. */
     tally_sum sum; /* of a vector beside the update */
     void **fresh;  /* a copy of the first state of the inner optimizer */
@@ -46,7 +48,29 @@ void mix_restore_state(void *const *copy, const tally_state *s);
 /* Sets r->fresh. */
 tally_status mix_rounds_keep_fresh(tally_mix *m);
 
-/* *x <- where ranks begin a round. */
+/* A mix passes over its vectors with the kernels of this device, and at the addresses that the next two give. */
+static inline device *mix_rounds_device(const mix_rounds *r)
+{
+    return r->on_device ? r->on_device->arena.device : &device_host;
+}
+
+static inline tally_real *mix_rounds_there(const mix_rounds *r, tally_real *vector)
+{
+    return r->on_device ? device_rounds_vector(r->on_device, vector) : vector;
+}
+
+/* w: the weights that the mix has got. */
+static inline tally_real *mix_rounds_weights(const mix_rounds *r, tally_real *w)
+{
+    return r->on_device ? r->on_device->w : w;
+}
+
+static inline bool mix_rounds_is_in_flight(const mix_rounds *r)
+{
+    return r->on_device ? r->on_device->is_in_flight : r->sync.unfinished > 0;
+}
+
+/* *x <- where ranks begin a round, on that device. */
 tally_status mix_rounds_place(mix_rounds *r, const tally_real **x);
 
 /* What the exchange remembers of this rank's messages and will send later, in weights, times

@@ -118,25 +118,21 @@ static fragment_state *state_of(const tally_mix *m, size_t p)
 
 /* ---- y_r ---- */
 
-typedef struct anchor {
-    const tally_real *x, *unsent; /* unsent NULL: y_r = x */
-    tally_real factor;
-} anchor;
-
 /* The exchange keeps e_r times the rank's share and the outer learning rate. */
-static tally_status find_anchor(const tally_mix *m, anchor *y)
+static tally_status find_anchor(const tally_mix *m, round_anchor *y)
 {
     const streaming *o = m->options;
     mix_rounds *r = m->inner;
 
-    y->unsent = o->residual > 0 ? mix_rounds_unsent(r) : NULL;
+    y->unsent = o->residual > 0 ? mix_rounds_there(r, mix_rounds_unsent(r)) : NULL;
     y->factor = (tally_real)(o->residual * mix_inverse_share(m) / r->rate);
     return mix_rounds_place(r, &y->x);
 }
 
-static tally_real anchor_at(anchor y, size_t i)
+/* The weights that were sent, or NULL. */
+static tally_real *sent_of(const tally_mix *m)
 {
-    return y.unsent ? y.x[i] - y.factor * y.unsent[i] : y.x[i];
+    return m->state.bytes[SENT] ? mix_rounds_there(m->inner, m->state.at[SENT]) : NULL;
 }
 
 /* ---- one fragment ---- */
@@ -149,20 +145,14 @@ static tally_status send(tally_mix *m, size_t p, const tally_real *w)
     fragment_state *f = state_of(m, p);
     const double share = f->all > 0 ? (double)f->mine / (double)f->all : 0;
     const uint64_t round = mix_rounds_count(m) + 1;
-    tally_real *v = s->rounds.v, *sent = m->state.at[SENT];
-    tally_span b;
-    anchor y;
+    round_change_arguments a = {.w = w,
+                                .change = mix_rounds_there(&s->rounds, s->rounds.v),
+                                .sent = sent_of(m)};
 
-    TALLY_TRY(find_anchor(m, &y));
-    for (size_t k = 0; mix_fragment_next(fragment(m, p), &k, &b);) {
-        for (size_t i = b.first; i < b.first + b.count; i++) {
-            const tally_real change = anchor_at(y, i) - w[i];
-
-            v[i] = isfinite(change) ? change : 0;
-        }
-        if (m->state.bytes[SENT])
-            memcpy(sent + b.first, w + b.first, b.count * sizeof *w);
-    }
+    TALLY_TRY(find_anchor(m, &a.y));
+    for (size_t k = 0; mix_fragment_next(fragment(m, p), &k, &a.span);)
+        TALLY_TRY(device_run(mix_rounds_device(&s->rounds), KERNEL_round_change, &a,
+                             device_items(a.span)));
     *f = (fragment_state){.round = (tally_real)round};
     s->in_flight[p] = true;
     if (p + 1 == fragment_count(m)) *s->rounds.count += 1;
@@ -178,34 +168,23 @@ static tally_status receive(tally_mix *m, size_t p)
     return mix_fragment_receive(fragment(m, p));
 }
 
-static void merge_span(anchor y, tally_span b, const tally_real *sent, tally_real alpha,
-                       tally_real *restrict w)
-{
-    if (sent)
-        for (size_t i = b.first; i < b.first + b.count; i++)
-            w[i] = anchor_at(y, i) + (w[i] - sent[i]);
-    else
-        for (size_t i = b.first; i < b.first + b.count; i++)
-            w[i] = anchor_at(y, i) + alpha * (w[i] - anchor_at(y, i));
-}
-
 /* Does nothing unless the fragment was sent and has not been merged. */
 static tally_status merge(tally_mix *m, size_t p, tally_real *w)
 {
     const streaming *o = m->options;
-    const tally_real *sent = m->state.bytes[SENT] ? m->state.at[SENT] : NULL;
-    const tally_real alpha = o->merge == BLEND ? (tally_real)o->alpha : 0;
+    round_merge_arguments a = {.w = w,
+                               .sent = sent_of(m),
+                               .alpha = o->merge == BLEND ? (tally_real)o->alpha : 0};
     fragment_state *f = state_of(m, p);
-    tally_span b;
-    anchor y;
 
     if (f->round < 1) return TALLY_OK;
     TALLY_TRY(receive(m, p));
     TALLY_TRY(mix_fragment_apply(fragment(m, p), (uint64_t)f->round));
     f->round = 0;
-    TALLY_TRY(find_anchor(m, &y));
-    for (size_t k = 0; mix_fragment_next(fragment(m, p), &k, &b);)
-        merge_span(y, b, sent, alpha, w);
+    TALLY_TRY(find_anchor(m, &a.y));
+    for (size_t k = 0; mix_fragment_next(fragment(m, p), &k, &a.span);)
+        TALLY_TRY(device_run(mix_rounds_device(m->inner), KERNEL_round_merge, &a,
+                             device_items(a.span)));
     return TALLY_OK;
 }
 
@@ -242,11 +221,11 @@ static tally_status flush(tally_mix *m, tally_real *w)
     const fragment_state *f = state_of(m, 0);
     const tally_real share = f->all > 0 ? f->mine / f->all : 0;
     const size_t length = m->layout->length;
-    anchor y;
+    round_anchor y;
 
     TALLY_TRY(find_anchor(m, &y));
     for (size_t i = 0; i < length; i++) {
-        const tally_real owed = share * (anchor_at(y, i) - w[i]) +
+        const tally_real owed = share * (round_anchor_at(y, i) - w[i]) +
                                 (unsent ? unsent[i] / (tally_real)r->rate : 0);
 
         r->v[i] = isfinite(owed) ? owed : 0;
@@ -297,6 +276,7 @@ static tally_status mix(tally_mix *m, uint64_t step, tally_real *w)
 {
     const streaming *o = m->options;
 
+    w = mix_rounds_weights(m->inner, w);
     note_first_step(m, step);
     for (size_t p = 0; p < fragment_count(m); p++) {
         fragment_state *f = state_of(m, p);

@@ -29,6 +29,8 @@ static tally_status code_piece(worker *w, size_t k, size_t *bytes)
     /* A change of the weights already includes the learning rate. */
     const double rate = w->steps && w->steps->own ? 1 : w->t.rate;
 
+    if (device_worker_codes(w->on_device))
+        return device_worker_push(w->on_device, k, w->slot->coded[k], bytes);
     return tally_coding_push(&w->coding, piece, rate, w->slot->g + s.first,
                              w->memory ? w->memory + s.first : NULL, w->slot->coded[k],
                              bytes);

@@ -75,14 +75,14 @@ static tally_status read_weights(worker *w, int s)
     size_t whole = slice.count * sizeof *to;
 
     if (!r->message || !r->pulled) return TALLY_OK;
-    if (!r->reply.whole)
-        return tally_coding_follow(
-            &w->coding, (tally_piece){r->reply.version, slice.first, slice.count},
-            r->message, r->weights.bytes, to);
-    memcpy(to, r->message, whole);
-    if (w->memory && r->weights.bytes == 2 * whole)
+    if (r->reply.whole) memcpy(to, r->message, whole);
+    if (r->reply.whole && w->memory && r->weights.bytes == 2 * whole)
         memcpy(w->memory + slice.first, r->message + whole, whole);
-    return TALLY_OK;
+    if (device_worker_codes(w->on_device)) return device_worker_follow(w->on_device, s);
+    if (r->reply.whole) return TALLY_OK;
+    return tally_coding_follow(
+        &w->coding, (tally_piece){r->reply.version, slice.first, slice.count},
+        r->message, r->weights.bytes, to);
 }
 
 static bool is_under_way(const round_trip *r)
@@ -256,6 +256,8 @@ static tally_status tell_memory(worker *w, int s)
 {
     server *c = &w->server[s];
 
+    if (device_worker_codes(w->on_device))
+        TALLY_TRY(device_worker_fetch_residual(w->on_device, s));
     return tally_server_send(w->job, s, TAG_MEMORY, w->memory + c->slice.first,
                              c->slice.count * sizeof *w->memory, &c->told);
 }
@@ -394,10 +396,16 @@ static tally_status work(worker *w)
 
 tally_status tally_work(const server_job *job, const tally_near *near, tally_store *own)
 {
-    worker w = {.job = job, .near = near, .own = own, .servers = job->servers};
+    worker w = {.job = job,
+                .near = near,
+                .own = own,
+                .servers = job->servers,
+                .on_device = job->options->on_device};
     tally_status status = tally_worker_open(&w);
 
+    if (w.on_device) w.on_device->worker = &w;
     if (!status) status = work(&w);
+    if (w.on_device) w.on_device->worker = NULL;
     tally_trace_do(job->comm, "finish");
     tally_worker_close(&w);
     return status;

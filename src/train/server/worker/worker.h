@@ -4,7 +4,8 @@
  *     gradient.c   the gradients between a reply and a push
  *     overlap.c    when it takes several batches
  *     serving.c    the server on its rank
- *     workroom.c   room for all that */
+ *     workroom.c   room for all that
+ *     device_worker.c  its passes on a GPU */
 
 #ifndef TALLY_TRAINER_SERVER_WORKER_H
 #define TALLY_TRAINER_SERVER_WORKER_H
@@ -15,6 +16,7 @@
 #include "train/server/near.h"
 #include "train/server/plugin_message.h"
 #include "train/server/store/service.h"
+#include "train/server/worker/device_worker.h"
 #include "train/server/worker/local.h"
 
 /* A server as a worker sees it. */
@@ -65,7 +67,8 @@ typedef struct worker {
     int *to;            /* owned: beside it, which server */
     size_t piece_count, next;
     tally_coding coding;
-    tally_real *memory; /* owned: what pushes left out; NULL: not kept */
+    device_worker *on_device; /* borrowed; may be NULL */
+    tally_real *memory;       /* owned: what pushes left out; NULL: not kept */
     tally_real *
         known; /* owned: the weights as compressed replies left them, before local steps; NULL: slot->w */
     tally_request **
