@@ -99,9 +99,12 @@ class FlatOptimizer:
 
     def step(self, lr: float, gradient: np.ndarray | None, is_local: bool = False) -> None:
         """Updates ``weights`` with this rank's gradient; ``None`` is zeros.  With ``is_local``, only counts a step."""
+        self._call_step(LIBRARY.tally_dist_optimizer_step, lr, None if gradient is None else gradient.ctypes.data,
+                        None if is_local else self.writable_weights().ctypes.data)
+
+    def _call_step(self, function: Callable[..., object], *arguments: object) -> None:
         try:
-            LIBRARY.tally_dist_optimizer_step(self.handle, lr, None if gradient is None else gradient.ctypes.data,
-                                              None if is_local else self.writable_weights().ctypes.data)
+            function(self.handle, *arguments)
         except TallyError as error:
             self.failed = error.status not in (TallyError.OPTION, TallyError.MISMATCH)
             raise

@@ -131,6 +131,7 @@ _FALLIBLE: dict[str, tuple[type, ...]] = {
     "tally_dist_optimizer_add": (_POINTER, _TEXT, _INT, _SIZE, ctypes.POINTER(_SIZE)),
     "tally_dist_optimizer_open": (_POINTER, _POINTER, _POINTER),
     "tally_dist_optimizer_step": (_POINTER, ctypes.c_double, _POINTER, _POINTER),
+    "tally_dist_optimizer_step_cuda": (_POINTER, ctypes.c_double, _POINTER, _POINTER, _POINTER),
     "tally_dist_optimizer_merge": (_POINTER, _POINTER),
     "tally_dist_optimizer_common": (_POINTER, _POINTER),
     "tally_dist_optimizer_finish": (_POINTER, _POINTER),
@@ -170,6 +171,8 @@ _PLAIN: dict[str, tuple[type | None, tuple[type, ...]]] = {
     "tally_sync_close": (None, (_POINTER,)),
     "tally_dist_optimizer_watch": (None, (_POINTER, STALLED, _POINTER)),
     "tally_dist_optimizer_is_local": (ctypes.c_bool, (_POINTER,)),
+    "tally_dist_optimizer_takes_cuda": (ctypes.c_bool, (_POINTER,)),
+    "tally_dist_optimizer_allocator": (None, (_POINTER, ALLOCATE, RELEASE, _POINTER)),
     "tally_dist_optimizer_close": (None, (_POINTER,)),
 }
 

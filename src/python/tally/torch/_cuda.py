@@ -24,8 +24,14 @@ def current_stream(device: torch.device) -> Any:
     return torch.cuda.current_stream(device)
 
 
+def has_room(device: torch.device, size: int) -> bool:
+    """Returns whether so many bytes fit beside the most that the program has needed so far, with a tenth of the GPU to spare."""
+    free, total = torch.cuda.mem_get_info(device)
+    return bool(free + torch.cuda.memory_reserved(device) - torch.cuda.max_memory_allocated(device) >= size + total // 10)
+
+
 class Allocator:
-    """The callbacks of ``tally_sync_allocator``.  It must outlive the exchange that has them.
+    """The callbacks of ``tally_sync_allocator``.  It must outlive the exchange or the trainer that has them.
 
     The library allocates after the first backward pass, when PyTorch's cache may hold all of the GPU's memory.
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 import numpy as np
@@ -12,10 +12,13 @@ import torch
 
 from tally._comm import Comm
 from tally._dist_optimizer import FlatOptimizer
-from tally._library import TallyError
-from tally.torch import _staging
+from tally._library import LIBRARY, TallyError
+from tally.torch import _cuda, _staging
 from tally.torch._consensus import compare
 from tally.torch._method import REAL_DTYPE
+
+# At most: the flat weights and gradient, the trainer's state and messages, and an optimizer's moments that are yet to come.
+_GPU_BYTES_PER_WEIGHT = 40
 
 
 def check_precision(names: Mapping[torch.Tensor, str]) -> None:
@@ -53,29 +56,109 @@ def average_buffers(buffers: Sequence[torch.Tensor], comm: Comm) -> None:
             buffer.detach().copy_(mean.view(buffer.shape))
 
 
+def common_device(tensors: Iterable[torch.Tensor]) -> torch.device | None:
+    """Returns the device that has all of them, if there is one."""
+    devices = {tensor.device for tensor in tensors}
+    return devices.pop() if len(devices) == 1 else None
+
+
+class _Trainer(FlatOptimizer):
+    """Its steps may take the weights in a GPU's memory.  All other calls take those on the host.
+
+    Attributes:
+        on_gpu: The weights there, or ``None``.
+    """
+
+    on_gpu: torch.Tensor | None = None
+
+    def move_to(self, device: torch.device) -> torch.Tensor:
+        """Returns ``on_gpu``."""
+        self._allocator = _cuda.Allocator()
+        self._allocator.device = device
+        LIBRARY.tally_dist_optimizer_allocator(self.handle, *self._allocator.callbacks, None)
+        self.on_gpu = torch.from_numpy(self.weights).to(device, copy=True)
+        return self.on_gpu
+
+    def writable_weights(self) -> np.ndarray:
+        """Also copies them from the GPU."""
+        if self.on_gpu is not None:
+            torch.from_numpy(self.weights).copy_(self.on_gpu)
+        return self.weights
+
+    def step_on_gpu(self, lr: float, gradient: torch.Tensor | None) -> None:
+        """Updates ``on_gpu``."""
+        assert self.on_gpu is not None
+        self._call_step(LIBRARY.tally_dist_optimizer_step_cuda, lr, None if gradient is None else gradient.data_ptr(),
+                        self.on_gpu.data_ptr(), int(_cuda.current_stream(self.on_gpu.device).cuda_stream))
+
+
 class FlatWeights:
-    """Weights in host memory and the library's trainer that updates them, for the runner and the wrappers alike.
+    """Weights as one vector and the library's trainer that updates them, for the runner and the wrappers alike.
+
+    The vector is in host memory.  When the trainer starts, it moves to the parameters' GPU if the method has kernels and
+    that GPU has room.  The results are the same.
+
+    Args:
+        device: The one that has all parameters.
 
     Attributes:
         parts: Of ``weights``, one for each shape.
     """
 
-    def __init__(self, shapes: Mapping[str, Sequence[int]], comm: Comm, options: Mapping[str, Any], pinned: bool = False) -> None:
-        self._shapes, self._comm, self._options = shapes, comm, options
-        sizes = [math.prod(shape) for shape in shapes.values()]
+    def __init__(self, shapes: Mapping[str, Sequence[int]], comm: Comm, options: Mapping[str, Any],
+                 device: torch.device | None = None) -> None:
+        self._shapes, self._comm, self._options, self._device = shapes, comm, options, device
+        self._sizes = [math.prod(shape) for shape in shapes.values()]
         with torch.inference_mode(False):  # a merge before an evaluation may restart the trainer
-            self.weights = torch.zeros(sum(sizes), dtype=REAL_DTYPE, device="cpu", pin_memory=pinned)
-            self.parts = self.weights.split(sizes)
-        self.trainer: FlatOptimizer | None = None
+            self._on_host = torch.zeros(sum(self._sizes), dtype=REAL_DTYPE, device="cpu",
+                                        pin_memory=device is not None and device.type == "cuda")
+            self._use(self._on_host)
+        self.trainer: _Trainer | None = None
         self._state: bytes | None = None
+
+    def _use(self, weights: torch.Tensor) -> None:
+        self.weights, self.parts = weights, weights.split(self._sizes)
+        self._gradient: torch.Tensor | None = None
+
+    @property
+    def gradient(self) -> torch.Tensor:
+        """A vector beside ``weights``, for the argument of :meth:`step`."""
+        if self._gradient is None:
+            with torch.inference_mode(False):
+                self._gradient = torch.zeros_like(self.weights)
+        return self._gradient
+
+    @property
+    def gradient_parts(self) -> Sequence[torch.Tensor]:
+        """Of ``gradient``, one for each shape."""
+        return self.gradient.split(self._sizes)
+
+    def _choose_memory(self, trainer: _Trainer) -> None:
+        device = self._device
+        if (device is not None and _cuda.is_gpu(device) and LIBRARY.tally_dist_optimizer_takes_cuda(trainer.handle)
+                and _cuda.has_room(device, _GPU_BYTES_PER_WEIGHT * len(self.weights))):
+            with torch.inference_mode(False):
+                self._use(trainer.move_to(device))
+
+    def _copy_from_host(self) -> None:
+        if self.weights is not self._on_host:
+            self.weights.copy_(self._on_host)
 
     def open(self) -> str | None:
         """Starts from the weights of rank 0, and returns why a loaded state does not fit.  Collective."""
-        self.trainer = FlatOptimizer(self._shapes, self.weights.numpy(), self._comm, self._options)
+        if self.weights is not self._on_host:
+            with torch.inference_mode(False):
+                self._use(self._on_host.copy_(self.weights))
+        self.trainer = _Trainer(self._shapes, self._on_host.numpy(), self._comm, self._options)
+        mismatch = self._restore(self.trainer)
+        self._choose_memory(self.trainer)
+        return mismatch
+
+    def _restore(self, trainer: _Trainer) -> str | None:
         state, self._state = self._state, None
         try:
             if state is not None:
-                self.trainer.restore(state)
+                trainer.restore(state)
         except TallyError as error:
             if error.status != TallyError.MISMATCH:
                 raise
@@ -85,7 +168,10 @@ class FlatWeights:
     def step(self, lr: float = 1.0, gradient: torch.Tensor | None = None) -> None:
         """Updates ``weights``.  Collective."""
         assert self.trainer
-        self.trainer.step(lr, None if gradient is None else gradient.numpy())
+        if self.trainer.on_gpu is None:
+            self.trainer.step(lr, None if gradient is None else gradient.numpy())
+        else:
+            self.trainer.step_on_gpu(lr, gradient)
 
     def merge(self, steps_before: int) -> None:
         """Gives all ranks the same ``weights``.  Collective."""
@@ -93,16 +179,20 @@ class FlatWeights:
         for _ in range(steps_before):
             self.step()
         self.trainer.merge()
+        self._copy_from_host()
 
     def common(self) -> Sequence[torch.Tensor]:
-        """Returns the parts of the weights that all ranks have in common since the last round."""
+        """Returns the parts of the weights that all ranks have in common since the last round, in host memory."""
         assert self.trainer
-        return torch.from_numpy(self.trainer.common()).split([len(part) for part in self.parts])
+        return torch.from_numpy(self.trainer.common()).split(self._sizes)
 
     def finish(self, keeps_state: bool) -> None:
         """Gives all ranks the final ``weights``, and closes the trainer.  Collective."""
         assert self.trainer
+        is_running = self.trainer.handle is not None and not self.trainer.failed
         self._state = self.trainer.close(keeps_state)
+        if is_running:
+            self._copy_from_host()
 
     def state(self) -> torch.Tensor | None:
         """Returns the trainer's state on this rank as a tensor of bytes, if it has one."""

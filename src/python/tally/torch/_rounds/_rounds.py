@@ -18,7 +18,7 @@ import numpy as np
 from torch import Tensor
 from torch.optim import Optimizer
 
-from tally.torch._flat import FlatWeights, check_precision
+from tally.torch._flat import FlatWeights, check_precision, common_device
 from tally.torch._method import Method, numbered
 from tally.torch._rounds._changes import Changes
 from tally.torch._rounds._length import FirstEpoch, assume_length, first_epoch, shown_steps
@@ -77,14 +77,14 @@ class Rounds(abc.ABC, Generic[W, M]):
 
     def _new_flat(self) -> FlatWeights:
         options = {**self._trainer_options(), **numbered(self._options, 1 + self._restarts, "restart-")}
-        return FlatWeights(self._shapes(), self._peers.comm, options, pinned=any(w.values.is_cuda for w in self._mine))
+        return FlatWeights(self._shapes(), self._peers.comm, options, common_device(weight.values for weight in self._mine))
 
     def _read(self) -> None:
         for weight, part in zip(self._mine, self.flat.parts):
             values = weight.values
             part.view(values.shape).copy_(values)
 
-    def _on_host(self, action: Callable[[], Any]) -> Any:
+    def _with_weights(self, action: Callable[[], Any]) -> Any:
         self._read()
         return action() if self._mine else None
 
@@ -94,7 +94,7 @@ class Rounds(abc.ABC, Generic[W, M]):
         if self._peers.comm.rank == 0 and any(self._has_mask):
             for weight, has_mask, holds in zip(self.weights, self._has_mask, self.changes.masked()):
                 if has_mask and holds and weight in values:
-                    values[weight] = values[weight].masked_fill((weight.values == 0).cpu(), 0)
+                    values[weight] = values[weight].masked_fill((weight.values == 0).to(values[weight].device), 0)
         return values
 
     def _common_values(self) -> dict[W, Tensor]:
@@ -137,7 +137,7 @@ class Rounds(abc.ABC, Generic[W, M]):
     def _open(self) -> str | None:
         """Starts the trainer, and returns why a loaded state does not fit."""
         self.changes = Changes(self.weights, self._refuse)
-        mismatch: str | None = self._on_host(self.flat.open)
+        mismatch: str | None = self._with_weights(self.flat.open)
         return mismatch
 
     def _restart(self) -> None:
@@ -145,7 +145,7 @@ class Rounds(abc.ABC, Generic[W, M]):
         self._close_trainer()
         self._restarts, self.steps = self._restarts + 1, 0
         self.flat = self._new_flat()
-        self._on_host(self.flat.open)
+        self._with_weights(self.flat.open)
 
     # ---- steps ----
 

@@ -1,6 +1,6 @@
 """The rounds of DiLoCo or SparseLoCo between the runner's groups.
 
-The weights reach the host only in the steps that send or merge the update of a round.  The library's
+The library gets the weights only in the steps that send or merge the update of a round.  Its
 trainer takes one step for each of those, without a gradient.  With overlap, its even steps send and its odd steps merge.
 """
 
@@ -71,7 +71,7 @@ class GroupRounds(Rounds[Replica, Strategy]):
         self._write()
         self.steps = steps
         if self.strategy.overlap and not self._awaits_merge():
-            self._on_host(self.flat.step)
+            self._with_weights(self.flat.step)
 
     def after_step(self) -> bool:
         """Counts a step, and sends or merges a round if that is due.  Returns whether the groups have merged."""
@@ -84,7 +84,7 @@ class GroupRounds(Rounds[Replica, Strategy]):
         self.steps += 1
         phase, overlap = self.steps % self.strategy.every, self.strategy.overlap
         if phase in (0, overlap):
-            self._on_host(self.flat.step)
+            self._with_weights(self.flat.step)
         if phase != overlap:
             return False
         self.unmerged *= self.strategy.is_streaming
@@ -109,7 +109,7 @@ class GroupRounds(Rounds[Replica, Strategy]):
     def _end_round(self) -> bool:
         is_needed = self.unmerged > 0
         if is_needed:
-            self._on_host(lambda: self.flat.merge(steps_before=self._awaits_merge()))
+            self._with_weights(lambda: self.flat.merge(steps_before=self._awaits_merge()))
         self.steps = self.unmerged = 0
         return is_needed
 

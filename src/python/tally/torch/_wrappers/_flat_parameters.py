@@ -11,9 +11,9 @@ import torch
 from tally._comm import Comm
 from tally._dist_optimizer import FlatOptimizer
 from tally._library import TallyError
-from tally.torch._flat import FlatWeights, check_precision
+from tally.torch._flat import FlatWeights, check_precision, common_device
 from tally.torch._method import Method, unrecorded
-from tally.torch._staging import HostVector, gradient_of, real_shape
+from tally.torch._staging import as_real, check_copyable, in_memory_order, real_shape
 from tally.torch._wrappers._server_optimizer import LibraryOptimizer
 from tally.torch._wrappers._tracker import Tracker
 from tally.torch._wrappers._wrapping import check_all_resume, merge_options, warn_of_new_start
@@ -27,6 +27,13 @@ def _declared_shape(parameter: torch.Tensor, decayed: Collection[torch.Tensor] |
     return (1, 1, *shape) if parameter in decayed else (math.prod(shape),)
 
 
+def _values_like(tensor: torch.Tensor, parameter: torch.Tensor, part: torch.Tensor) -> torch.Tensor:
+    """Returns a parameter or its gradient as a part of a flat vector has it.  That may share its memory."""
+    check_copyable(tensor)
+    ordered = in_memory_order(tensor.detach(), parameter).to(part.device)
+    return as_real(ordered.resolve_conj().resolve_neg()).reshape(-1).to(part.dtype)
+
+
 class FlatParameters(FlatWeights):
     """The weights of a wrapper.  Creation checks the options, and is collective.
 
@@ -35,12 +42,12 @@ class FlatParameters(FlatWeights):
 
     def __init__(self, names: Mapping[torch.Tensor, str], comm: Comm, options: dict[str, Any], optimizer: LibraryOptimizer) -> None:
         check_precision(names)
-        super().__init__({f"{i}.{name}": real_shape(p) for i, (p, name) in enumerate(names.items())}, comm, options)
+        super().__init__({f"{i}.{name}": real_shape(p) for i, (p, name) in enumerate(names.items())}, comm, options,
+                         common_device(names))
         self.trackers = [Tracker.of(parameter, comm) for parameter in names]
-        self._gradient, self._closed = torch.zeros_like(self.weights), False
-        self._gradients = dict(zip(self.trackers, self._gradient.split([len(part) for part in self.parts])))
+        self._closed = False
         self.use(optimizer)
-        FlatOptimizer(self._shapes, self._gradient.numpy(), comm, unrecorded(merge_options({"optimizer": optimizer.spec}, options))).close()
+        FlatOptimizer(self._shapes, self.gradient.numpy(), comm, unrecorded(merge_options({"optimizer": optimizer.spec}, options))).close()
         self.reset_trackers()
 
     def use(self, optimizer: LibraryOptimizer) -> None:
@@ -68,14 +75,15 @@ class FlatParameters(FlatWeights):
         """Copies ``weights`` to the parameters."""
         for tracker, part in zip(self.trackers, self.parts):
             if tracker not in skip:
-                HostVector(tracker.parameter, tracker.parameter).store(part)
+                values = as_real(in_memory_order(tracker.parameter.detach(), tracker.parameter))
+                values.copy_(part.view(values.shape))
 
     def start(self) -> None:
         """Reads the parameters, and starts the strategy unless it runs.  Collective at first."""
         if self.closed:
             raise TallyError("step() was called after close() or destroy_process_group()")
         for tracker, part in zip(self.trackers, self.parts):
-            values, dtype = HostVector(tracker.parameter, tracker.parameter).values, tracker.parameter.dtype
+            values, dtype = _values_like(tracker.parameter, tracker.parameter, part), tracker.parameter.dtype
             if dtype in (torch.float16, torch.bfloat16):  # what the program has not changed keeps its full precision
                 values = torch.where(part.to(dtype) == values, part, values)
             part.copy_(values)
@@ -88,27 +96,27 @@ class FlatParameters(FlatWeights):
             warn_of_new_start(mismatch)
         elif resumes and not Method(self._options).has("server_ranks"):
             self.weights.copy_(own)  # only a parameter server starts again from those of rank 0
-        if not torch.equal(self.weights, own):
+        if not torch.equal(self.weights, own.to(self.weights.device)):
             self.write()
 
     def apply_gradients(self, lr: float, skip: Collection[Tracker] = ()) -> None:
         """Takes a step with each ``.grad``, weighted by the size of this rank's batch.  Follows :meth:`start`."""
-        for tracker, part in self._gradients.items():
+        for tracker, part in zip(self.trackers, self.gradient_parts):
             if tracker.parameter.grad is None or not tracker.share:
                 part.zero_()
             else:
-                torch.mul(gradient_of(tracker.parameter).values, tracker.share * self._comm.size, out=part)
+                torch.mul(_values_like(tracker.parameter.grad, tracker.parameter, part), tracker.share * self._comm.size, out=part)
         self._update(lr, skip)
 
     def apply_changes(self, share: float) -> None:
         """Takes a step with what the program's optimizer has subtracted.  Follows :meth:`start`."""
-        for (tracker, update), part in zip(self._gradients.items(), self.parts):
+        for tracker, update, part in zip(self.trackers, self.gradient_parts, self.parts):
             now = tracker.parameter
-            torch.sub(part if now.is_complex() else part.to(now.dtype), HostVector(now, now).values, out=update)
+            torch.sub(part if now.is_complex() else part.to(now.dtype), _values_like(now, now, part), out=update)
         self._update(share)
 
     def _update(self, lr: float, skip: Collection[Tracker] = ()) -> None:
-        self.step(lr, self._gradient)
+        self.step(lr, self.gradient)
         self.reset_trackers()
         self.write(skip)
 
@@ -121,4 +129,4 @@ class FlatParameters(FlatWeights):
         self._closed = True
         self.finish(keeps_state=True)
         self.write(skip=() if writes else set(self.trackers))
-        self.trackers, self._gradients = [], {}
+        self.trackers, self._gradient = [], None

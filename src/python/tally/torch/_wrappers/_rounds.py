@@ -45,10 +45,10 @@ class RankRounds(Rounds[Weight, Method]):
         records = {name: value for name, value in method.options.items() if name in RECORDS}
         super().__init__([_InMemoryOrder(*pair) for pair in names.items()], Peers(comm, comm), method, records, _refuse)
         self._frozen, self._length = [Weight(*pair) for pair in frozen.items()], length
-        self._update, self._is_closed = torch.zeros_like(self.flat.weights), False
+        self._is_closed = False
         self._is_common = False  # the last step has given the trainers of all ranks the same weights
         self._loaded: Mapping[str, Any] = {}  # until the trainer starts
-        FlatOptimizer(self._shapes(), self._update.numpy(), comm, self._trainer_options()).close()
+        FlatOptimizer(self._shapes(), self.flat.gradient.numpy(), comm, self._trainer_options()).close()
 
     def _shapes(self) -> Mapping[str, Sequence[int]]:
         return {f"{i}.{weight.name}": real_shape(weight.parameter) for i, weight in enumerate(self.weights)}
@@ -106,12 +106,11 @@ class RankRounds(Rounds[Weight, Method]):
         self.steps, self._is_common = self.steps + 1, False
         if self._is_local():
             return self.flat.trainer.step(1.0, None, is_local=True)
-        updates = self._update.split([len(part) for part in self.flat.parts])
-        for weight, before, update in zip(self.weights, self.flat.parts, updates):
+        for weight, before, update in zip(self.weights, self.flat.parts, self.flat.gradient_parts):
             values = weight.values
             torch.sub(before, update.view(values.shape).copy_(values).view(-1), out=update)
-        own = self.flat.weights - self._update
-        self.flat.step(1.0, self._update)
+        own = self.flat.weights - self.flat.gradient
+        self.flat.step(1.0, self.flat.gradient)
         resolved = self.strategy.resolved
         ends_round = self.strategy.has("mix_ends_round") and not int(resolved["groups"])
         self._is_common = ends_round and not int(resolved.get("mix.delay", 0))
