@@ -63,13 +63,13 @@ static const char *find_obstacle(const tally_run *run)
 
 bool run_can_balance(const tally_run *run)
 {
-    if (!trainer_takes_shares(run)) return false;
+    /* A program's run has no trainer before it is opened. */
+    if (run->objective || !trainer_takes_shares(run)) return false;
     const tally_remedy remedy = {.added = " --balance true"};
     tally_conflict conflict;
     SCOPED_SETTINGS changed = {0};
 
-    if (run->workers == 1 || run->objective || has_given_shares(run->options))
-        return false;
+    if (run->workers == 1 || has_given_shares(run->options)) return false;
     const bool is_valid = !tally_remedy_apply(&remedy, run->config, &changed) &&
                           !tally_conflict_find(&changed.selection, &conflict);
 

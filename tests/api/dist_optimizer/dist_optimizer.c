@@ -708,13 +708,14 @@ static tally_status recommend(tally_comm *c, void *context)
     expect_ok(tally_dist_optimizer_add(o, "w", TALLY_WEIGHT, 1, &length));
     expect_fail(tally_dist_optimizer_recommend(o, c, 0, 100, &flags, &reason), OPTION,
                 "must be positive");
-    expect_ok(tally_dist_optimizer_recommend(o, c, 1000, 100, &flags, &reason));
+    expect_ok(tally_dist_optimizer_recommend(o, c, 1000 * (1 + tally_comm_rank(c)), 100,
+                                             &flags, &reason));
     cr_assert(strcmp(flags, "--strategy allreduce") == 0 && *reason, "%s", flags);
     tally_dist_optimizer_close(o);
     return TALLY_OK;
 }
 
-Test(dist_optimizer, recommends_all_reduce_for_slow_steps)
+Test(dist_optimizer, recommends_all_reduce_for_slow_and_unequal_steps)
 {
     expect_ok(tally_launch("sim:ranks=2", recommend, NULL));
 }
