@@ -11,6 +11,9 @@
 
 #include <math.h>
 
+/* An update reads the gradient, and reads and writes the weights and two moments. */
+static const double update_passes = 3.5;
+
 rank_rates rates_of_threads(size_t threads, double max_memory)
 {
     static const rank_rates core = {.products = 100e9, .memory = 10e9};
@@ -30,10 +33,14 @@ double rates_pass_seconds(const rank_rates *r, size_t weights)
     return 2 * (double)(weights * sizeof(tally_real)) / r->memory;
 }
 
-/* It reads the gradient, and reads and writes the weights and two moments. */
 double rates_update_seconds(const rank_rates *r, size_t weights)
 {
-    return 3.5 * rates_pass_seconds(r, weights);
+    return update_passes * rates_pass_seconds(r, weights);
+}
+
+cost_gpu rates_of_gpu(double pass, double copy)
+{
+    return (cost_gpu){.pass = pass, .update = update_passes * pass, .copy = copy};
 }
 
 /* Most compressors take 5 to 10 passes in an exchange, and two thirds of that in a push. */

@@ -6,6 +6,8 @@
 
 #include "tally/run.h"
 
+#include "train/common/cost.h"
+
 /* Zero: times are measured instead. */
 typedef struct rank_rates {
     double products; /* FLOP/s of large matrix products */
@@ -21,6 +23,9 @@ bool rates_are_modeled(const tally_config *o);
 /* Reading and writing so many weights, and an update of AdamW. */
 double rates_pass_seconds(const rank_rates *r, size_t weights);
 double rates_update_seconds(const rank_rates *r, size_t weights);
+
+/* The costs of a GPU that takes these seconds for a pass over the weights, and to copy them to the host. */
+cost_gpu rates_of_gpu(double pass, double copy);
 
 /* Encoding and decoding them in an exchange; without one, at either end of a push and its reply. */
 double rates_coding_seconds(const rank_rates *r, const char *exchange,

@@ -61,13 +61,23 @@ static tally_status exchange_on_links(const cost_job *job, size_t parts,
                              ? "allreduce:algorithm=direct,levels=2"
                              : "allreduce:algorithm=direct";
 
-    return exchange_cost_of(job->options->zero ? direct : spec, &x, cost);
+    TALLY_TRY(exchange_cost_of(job->options->zero ? direct : spec, &x, cost));
+    if (!cost_has_gpu(job)) return TALLY_OK;
+    /* The pieces cross PCIe while others are on the network, in both directions at once. */
+    const double share =
+        cost->transfer.bytes / (double)(job->sizes.weights * sizeof(tally_real));
+
+    cost->transfer.seconds =
+        fmax(cost->transfer.seconds, job->gpu.copy * fmin(share, 1 / (double)parts));
+    return TALLY_OK;
 }
 
 /* An update that is timed apart, or assumed beside a given time, may exceed the step. */
 double cost_gradient_seconds(const cost_job *job)
 {
-    return fmax(job->compute - job->update, job->is_modeled ? 0 : job->compute / 4);
+    const double update = cost_has_gpu(job) ? job->gpu.update : job->update;
+
+    return fmax(job->compute - update, job->is_modeled ? 0 : job->compute / 4);
 }
 
 bool cost_uses_tcp(const cost_job *job)
@@ -122,6 +132,7 @@ tally_status cost_of_exchange(const cost_job *job, size_t parts, exchange_cost *
 
 double cost_host_seconds(const cost_job *job, tally_transfer transfer)
 {
+    if (cost_has_gpu(job)) return 0;
     const double copies =
         job->pass > 0 ? transfer.local * job->network.link[TALLY_WITHIN_NODE].beta : 0;
 

@@ -24,6 +24,12 @@ typedef struct cost_sizes {
 
 cost_sizes cost_sizes_of(const tally_objective *f, size_t powersgd_rank);
 
+/* Seconds for all weights, if they are on a GPU; otherwise zero. */
+typedef struct cost_gpu {
+    double pass, update; /* as in cost_job, but in the GPU's memory */
+    double copy;         /* to the host, or from it */
+} cost_gpu;
+
 typedef struct cost_job {
     const tally_config *options;
     tally_network network; /* of the replicas */
@@ -37,6 +43,9 @@ typedef struct cost_job {
     double update; /* of the optimizer, which is part of `compute`; 0: not known */
     bool
         is_modeled; /* `compute` follows from plan/cost/rates.h too, as in a simulation */
+    cost_gpu gpu;   /* `work`, `pass` and `update` remain those of the host, unless: */
+    bool
+        is_timed_by_program; /* `work` is a whole exchange or round on the weights' device */
     /* Only for the trainer server: rank 0's speed over the mean speed; 0: the speeds are equal. */
     double first_rank_speed;
     /* Only for the trainers admm and layerwise. */
@@ -49,6 +58,11 @@ typedef struct cost_job {
     bool shares_statistics;
     bool sends_rows; /* of the table; the buckets then hold the other tensors */
 } cost_job;
+
+static inline bool cost_has_gpu(const cost_job *job)
+{
+    return job->gpu.copy > 0;
+}
 
 typedef struct step_cost {
     double compute, work; /* seconds */
@@ -95,6 +109,13 @@ tally_status cost_of_mix(const cost_job *job, step_cost *cost);
 /* The job's exchange on one of `parts` equal parts of the weights. */
 tally_status cost_of_exchange(const cost_job *job, size_t parts, exchange_cost *cost);
 
+/* coding_cost.c: the seconds that a rank computes for the exchange of all weights, and for the passes over
+ * them that a round adds. */
+double cost_of_coding(const cost_job *job, const exchange_cost *all, int round_passes);
+
+/* coding_cost.c: those of a server's worker for a push and its reply, of so many bytes in all. */
+double cost_of_push_coding(const cost_job *job, double bytes);
+
 /* The part of job->compute that is not the update. */
 double cost_gradient_seconds(const cost_job *job);
 
@@ -104,7 +125,8 @@ bool cost_uses_tcp(const cost_job *job);
 double cost_message_seconds(const cost_job *job, double messages);
 double cost_tcp_seconds(const cost_job *job, tally_transfer transfer);
 
-/* The seconds of a transfer that no computation can overlap: TCP, and the copies within a node. */
+/* The seconds of a transfer that no computation can overlap: TCP, and the copies within a node.
+ * A GPU computes meanwhile. */
 double cost_host_seconds(const cost_job *job, tally_transfer transfer);
 
 /* The rows of the table that so many ranks touch in a step, and the seconds to copy rows. */

@@ -1,5 +1,6 @@
 /* trainer_cost.c — the trainers that have a cost model. */
 
+#include "base/declaration.h"
 #include "train/common/cost.h"
 #include "train/trainer.h"
 
@@ -17,11 +18,19 @@ static cost_function *function_of(const tally_about *about)
 
 tally_status train_cost(const cost_job *job, step_cost *cost)
 {
+    const tally_about *trainer =
+        tally_spec_member(&tally_trainer_family, job->options->trainer);
+
+    if (cost_has_gpu(job) && trainer && trainer != &tally_trainer_lockstep.about &&
+        trainer != &tally_trainer_server.about)
+        return TALLY_FAIL(UNSUPPORTED, "the trainer %s runs only on CPUs",
+                          trainer->name);
     *cost = (step_cost){.compute = job->compute, .workers = job->network.ranks};
     TALLY_TRY(cost_of_member(function_of, &tally_trainer_family, job->options->trainer,
                              job, cost));
-    /* However fast the link is, every trainer pays for TCP. */
-    cost->exchange.seconds = fmax(cost->exchange.seconds,
-                                  cost->hidden + cost_tcp_seconds(job, cost->exchange));
+    /* However fast the link is, every trainer pays for TCP.  Only a GPU computes meanwhile. */
+    cost->exchange.seconds =
+        fmax(cost->exchange.seconds, (cost_has_gpu(job) ? 0 : cost->hidden) +
+                                         cost_tcp_seconds(job, cost->exchange));
     return TALLY_OK;
 }

@@ -404,8 +404,8 @@ tally_status server_cost(const void *chosen, const cost_job *job, step_cost *cos
         service_seconds(&t, job, tcp + buffers + notes + cost_tcp_seconds(job, served));
     cost->service = service_seconds(&t, job, 0);
     if (t.updates > 0) cost->compute = cost_gradient_seconds(job);
-    cost->work = (job->work + t.servers * tcp + buffers +
-                  (colocated ? t.workers * t.service : 0)) /
+    cost->work = (cost_of_push_coding(job, t.servers * (t.push + t.reply)) +
+                  t.servers * tcp + buffers + (colocated ? t.workers * t.service : 0)) /
                  t.gradients;
     const double compute = t.gradients * (cost->compute + cost->work);
 

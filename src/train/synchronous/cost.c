@@ -23,11 +23,8 @@ static tally_status dense_cost(const cost_job *job, step_cost *cost)
     const double sending = 1 - 1 / (double)job->buckets;
     const double exposed =
         last.transfer.seconds + sending * cost_host_seconds(job, all.transfer);
-    const double coding =
-        job->work * exchange_coding_fraction(job->options->exchange,
-                                             job->options->codec, &job->network);
 
-    cost->work = coding + all.passes * job->pass;
+    cost->work = cost_of_coding(job, &all, 0);
     cost->exchange = all.transfer;
     cost->hidden = fmax(fmin(sending * backward, all.transfer.seconds - exposed), 0);
     cost->statistics = batch_statistics_cost(job);

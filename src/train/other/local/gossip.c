@@ -284,7 +284,7 @@ tally_status mix_cost_gossip(const void *chosen, const cost_job *job, step_cost 
     if (ranks < job->network.ranks)
         cost->exchange =
             tally_transfer_add(cost->exchange, cost_of_passing_on(job, ranks));
-    cost->work += max * job->pass;
+    cost->work += max * job->pass + 2 * job->gpu.copy;
     return TALLY_OK;
 }
 

@@ -13,7 +13,6 @@
 #include "comm/nodes.h"
 #include "kernels/vector/arrays.h"
 #include "optim/optimizer/rule.h"
-#include "parallel/exchange/levels.h"
 #include "train/common/balance/batch_shares.h"
 #include "train/common/cost.h"
 #include "train/common/learner/byzantine.h"
@@ -219,11 +218,8 @@ tally_status mix_rounds_cost(const cost_job *job, round_schedule schedule,
         one.transfer.messages * fragments};
     const tally_transfer state =
         tally_transfer_scale(cost_of_vector_sum(job), schedule.vector_sums);
-    const double coding =
-        job->work * exchange_coding_fraction(job->options->exchange,
-                                             job->options->codec, &job->network);
 
-    cost->work = (coding + (all.passes + ROUND_PASSES) * job->pass) / schedule.steps;
+    cost->work = cost_of_coding(job, &all, ROUND_PASSES) / schedule.steps;
     cost->exchange =
         tally_transfer_scale(tally_transfer_add(updates, state), 1 / schedule.steps);
     cost->control = tally_transfer_scale(step_agreement_cost(&job->network, waiting),
