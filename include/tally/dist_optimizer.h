@@ -89,6 +89,23 @@ TALLY_API tally_status tally_dist_optimizer_recommend(
     tally_dist_optimizer *o, tally_comm *comm, double step_seconds, uint64_t steps,
     const char **flags, const char **reason);
 
+/* Returns the seconds that this rank needs for one exchange of its gradients with these options of
+ * `tally train`, or for one round if they have local steps, when it is the only rank.  INFINITY
+ * rules the method out.  It must not communicate, and must not use the optimizer that calls it. */
+typedef double tally_method_timer(void *context, const char *flags);
+
+/* Gives recommend the costs on the program's device, in place of the library's on the CPU.  The
+ * slowest rank counts for each method.  The vote is then a candidate too, for a program that takes
+ * TALLY_SYNC_SCALED_SIGNS from it.  All ranks must call it, or none.
+ *
+ * gpu_pass  the seconds to copy this rank's tensors within its GPU; 0 without one
+ * gpu_copy  the seconds to copy them to the host; 0 without one
+ *
+ * Local. */
+TALLY_API void tally_dist_optimizer_costs(tally_dist_optimizer *o, double gpu_pass,
+                                          double gpu_copy, tally_method_timer *timer,
+                                          void *context);
+
 /* Before open, compares the declared tensors between the ranks, for a program that updates them
  * itself.  Compares nothing if the ranks have declared different tensors.
  *

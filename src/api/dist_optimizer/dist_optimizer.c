@@ -107,6 +107,14 @@ tally_status tally_dist_optimizer_get(tally_dist_optimizer *o, const char *name,
     return tally_dist_optimizer_derive(o, 0, name, value);
 }
 
+void tally_dist_optimizer_costs(tally_dist_optimizer *o, double gpu_pass,
+                                double gpu_copy, tally_method_timer *timer,
+                                void *context)
+{
+    o->costs = (program_costs){.timer = timer, .context = context};
+    if (gpu_pass > 0 && gpu_copy > 0) o->costs.gpu = rates_of_gpu(gpu_pass, gpu_copy);
+}
+
 tally_status tally_dist_optimizer_recommend(tally_dist_optimizer *o, tally_comm *comm,
                                             double step_seconds, uint64_t steps,
                                             const char **flags, const char **reason)
@@ -121,7 +129,8 @@ tally_status tally_dist_optimizer_recommend(tally_dist_optimizer *o, tally_comm 
                   "the time of a step and the number of steps must be positive")));
     *flags = o->recommendation.flags;
     *reason = o->recommendation.reason;
-    return auto_recommend(&o->run, comm, step_seconds, steps, &o->recommendation);
+    return auto_recommend(&o->run, comm, step_seconds, steps, o->costs,
+                          &o->recommendation);
 }
 
 tally_status tally_dist_optimizer_compare(tally_dist_optimizer *o, tally_comm *comm,

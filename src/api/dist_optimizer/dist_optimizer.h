@@ -12,7 +12,7 @@
 
 #include "api/dist_optimizer/coroutine.h"
 #include "parallel/buckets/zero_mask.h"
-#include "plan/cost/choice.h"
+#include "plan/cost/conditions.h"
 #include "plan/request/settings.h"
 #include "run/config/config.h"
 #include "train/other/local/device_rounds.h"
@@ -50,6 +50,7 @@ struct tally_dist_optimizer {
     tally_objective objective;   /* its `inner` is this optimizer */
     tally_objective_ops ops;     /* the driver sets the gradient */
     char value[TALLY_SPEC_MOST]; /* the result of get */
+    program_costs costs;
     auto_choice recommendation;
 
     /* Set with the run's options. */

@@ -100,6 +100,14 @@ plan_candidate auto_candidate(const auto_conditions *c, size_t method)
     return options;
 }
 
+plan_candidate auto_typical_candidate(const auto_conditions *c, size_t method)
+{
+    plan_candidate options = auto_candidate(c, method);
+
+    if (auto_methods[method].is_local && !auto_has_servers(method)) options.every = 8;
+    return options;
+}
+
 static bool has(const settings *plan, const char *word)
 {
     return tally_selection_has(&plan->selection, word);
@@ -132,6 +140,12 @@ static bool suits_server(const auto_conditions *c, const settings *base, size_t 
            (method == AUTO_FIXED_SERVER || !tally_settings_given(c->request, "rate"));
 }
 
+/* A program that times the vote scales its signs, and so keeps its optimizer and learning rate. */
+static bool is_vote_of_program(const auto_conditions *c, const auto_method *m)
+{
+    return c->program.timer && m->sends_signs && !m->options.optimizer;
+}
+
 /* The expected steps of local methods are those on IID data. */
 static bool is_candidate(const auto_conditions *c, settings *exact, size_t method)
 {
@@ -148,7 +162,8 @@ static bool is_candidate(const auto_conditions *c, settings *exact, size_t metho
         has(exact, "owned_samples"))
         return false;
     if (auto_has_servers(method)) return suits_server(c, exact, method);
-    if (!m->options.optimizer && !m->sends_signs) return true;
+    if ((!m->options.optimizer && !m->sends_signs) || is_vote_of_program(c, m))
+        return true;
     const recipe r = recipe_of(exact, c->facts);
 
     return exact->mode != PLAN_FIXED && !tally_settings_given(c->request, "rule") &&
@@ -168,19 +183,19 @@ static bool suits_optimizer(const tally_config *o)
     return exchange->form != TALLY_BITS || (rule->takes_bits && rule->propose);
 }
 
-/* The choice will give a round length, with which the recipe keeps the density of the messages. */
 static bool suits_job(const auto_conditions *c, settings *exact, size_t method,
                       settings *plan)
 {
     const auto_method *m = &auto_methods[method];
     const bool sets_optimizer =
         m->options.optimizer || m->sends_signs || method >= AUTO_SERVER;
-    plan_candidate options = auto_candidate(c, method);
+    const plan_candidate options = auto_typical_candidate(c, method);
 
-    if (m->is_local && !auto_has_servers(method)) options.every = 8;
-    return is_candidate(c, exact, method) &&
-           !auto_options_on(c, auto_count_hosts(c), &options, plan) &&
-           auto_keeps_options(exact, plan, sets_optimizer) &&
+    if (!is_candidate(c, exact, method) ||
+        auto_options_on(c, auto_count_hosts(c), &options, plan))
+        return false;
+    if (is_vote_of_program(c, m)) return true;
+    return auto_keeps_options(exact, plan, sets_optimizer) &&
            (m->sends_signs || suits_optimizer(plan->resolved));
 }
 
@@ -229,6 +244,7 @@ static tally_status assess_batches(auto_conditions *c, const plan_candidate *bas
     return TALLY_OK;
 }
 
+/* The ranks of a program may have different devices, so each of them times every method. */
 tally_status auto_assess_methods(auto_conditions *c, auto_timer *timer,
                                  const tally_comm *clock)
 {
@@ -243,8 +259,9 @@ tally_status auto_assess_methods(auto_conditions *c, auto_timer *timer,
     for (size_t k = AUTO_EXACT + 1; k < AUTO_METHODS; k++) {
         SCOPED_SETTINGS plan = {0};
 
-        if (auto_is_own_method(c, k) && (!suits_job(c, &exact, k, &plan) ||
-                                         (clock && timer(c, plan.resolved, k, clock))))
+        if ((c->program.timer || auto_is_own_method(c, k)) &&
+            (!suits_job(c, &exact, k, &plan) ||
+             (clock && timer(c, plan.resolved, k, clock))))
             c->timings.work[k] = (double)INFINITY;
         tally_error_clear();
     }

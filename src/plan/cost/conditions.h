@@ -3,6 +3,8 @@
 #ifndef TALLY_PLAN_COST_CONDITIONS_H
 #define TALLY_PLAN_COST_CONDITIONS_H
 
+#include "tally/dist_optimizer.h"
+
 #include "plan/cost/choice.h"
 #include "plan/cost/methods.h"
 #include "plan/cost/rates.h"
@@ -17,7 +19,15 @@ typedef struct auto_timings {
     double update;             /* of the optimizer, on all weights */
     double work[AUTO_METHODS]; /* of encoding and decoding; infinite: it is ruled out */
     double serve[AUTO_METHODS]; /* the same on a parameter server, for each push */
+    cost_gpu gpu;
 } auto_timings;
+
+/* What a program measures itself; see tally_dist_optimizer_costs.  Zero: nothing. */
+typedef struct program_costs {
+    tally_method_timer *timer;
+    void *context;
+    cost_gpu gpu;
+} program_costs;
 
 /* All pointers are borrowed. */
 typedef struct auto_conditions {
@@ -31,6 +41,7 @@ typedef struct auto_conditions {
     bool is_fine_tuning, has_own_shards;
     bool may_dedicate, may_colocate; /* servers on their own ranks, or on all */
     rank_rates rates;                /* from which the timings follow */
+    program_costs program;           /* of this rank */
     auto_timings timings;            /* of the slowest rank */
     const double *times; /* of each rank of comm, relative to that; NULL: equal */
     auto_speeds speeds;
@@ -69,6 +80,9 @@ tally_network auto_network_on(const auto_conditions *c, int hosts);
 
 /* The options that select a method for the request. */
 plan_candidate auto_candidate(const auto_conditions *c, size_t method);
+
+/* The same with rounds of a typical length, with which the recipe keeps the density of the messages. */
+plan_candidate auto_typical_candidate(const auto_conditions *c, size_t method);
 
 /* plan_compute on those hosts. */
 tally_status auto_options_on(const auto_conditions *c, int hosts,

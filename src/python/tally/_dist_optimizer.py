@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import ctypes
 import json
+import math
 import weakref
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
@@ -13,7 +14,7 @@ import numpy as np
 
 from tally import _comm
 from tally._exchange import _free, option_text, take_bytes, tensor_arguments
-from tally._library import LIBRARY, TallyError
+from tally._library import LIBRARY, METHOD_TIMER, TallyError
 
 
 def _declare(handle: ctypes.c_void_p, options: Mapping[str, object], shapes: Mapping[str, Sequence[int]]) -> None:
@@ -46,13 +47,28 @@ def describe(options: Mapping[str, object], steps: int = 0) -> Any:
         _free(text)
 
 
-def recommend(shapes: Mapping[str, Sequence[int]], comm: _comm.Comm, step_seconds: float,
-              steps: int) -> tuple[str, str]:
-    """Returns the flags that ``--strategy auto`` chooses, and its reason.  Collective."""
-    flags, reason = ctypes.c_char_p(), ctypes.c_char_p()
+def recommend(shapes: Mapping[str, Sequence[int]], comm: _comm.Comm, step_seconds: float, steps: int,
+              gpu_seconds: tuple[float, float], method_seconds: Callable[[str], float]) -> tuple[str, str]:
+    """Returns the flags that ``--strategy auto`` chooses, and its reason.  Collective.
+
+    The last two arguments are those of ``tally_dist_optimizer_costs``.
+    """
+    errors: list[BaseException] = []
+
+    def time_method(_: object, method: bytes) -> float:
+        try:
+            return math.inf if errors else method_seconds(method.decode())
+        except BaseException as error:  # it cannot pass through the library
+            errors.append(error)
+            return math.inf
+
+    flags, reason, timer = ctypes.c_char_p(), ctypes.c_char_p(), METHOD_TIMER(time_method)
     with unopened({}, shapes) as handle:
+        LIBRARY.tally_dist_optimizer_costs(handle, *gpu_seconds, timer, None)
         LIBRARY.tally_dist_optimizer_recommend(handle, comm.handle, step_seconds, steps, ctypes.byref(flags),
                                                ctypes.byref(reason))
+        if errors:
+            raise errors[0]
         return (flags.value or b"").decode(), (reason.value or b"").decode()
 
 

@@ -81,6 +81,7 @@ _POINTER, _SIZE, _TEXT, _INT = ctypes.c_void_p, ctypes.c_size_t, ctypes.c_char_p
 _OUT = ctypes.POINTER(ctypes.c_void_p)
 STALLED = ctypes.CFUNCTYPE(None, _POINTER, _TEXT)
 ALLOCATE, RELEASE = ctypes.CFUNCTYPE(_POINTER, _POINTER, _SIZE), ctypes.CFUNCTYPE(None, _POINTER, _POINTER)
+METHOD_TIMER = ctypes.CFUNCTYPE(ctypes.c_double, _POINTER, _TEXT)
 TOKEN_CALLBACK = ctypes.CFUNCTYPE(ctypes.c_bool, _POINTER, _POINTER, _SIZE)
 
 # Those that return a tally_status, and what they take.
@@ -170,6 +171,7 @@ _PLAIN: dict[str, tuple[type | None, tuple[type, ...]]] = {
     "tally_sync_steps": (ctypes.c_uint64, (_POINTER,)),
     "tally_sync_close": (None, (_POINTER,)),
     "tally_dist_optimizer_watch": (None, (_POINTER, STALLED, _POINTER)),
+    "tally_dist_optimizer_costs": (None, (_POINTER, ctypes.c_double, ctypes.c_double, METHOD_TIMER, _POINTER)),
     "tally_dist_optimizer_is_local": (ctypes.c_bool, (_POINTER,)),
     "tally_dist_optimizer_takes_cuda": (ctypes.c_bool, (_POINTER,)),
     "tally_dist_optimizer_allocator": (None, (_POINTER, ALLOCATE, RELEASE, _POINTER)),

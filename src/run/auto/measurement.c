@@ -57,10 +57,26 @@ static tally_status time_method(auto_conditions *c, const tally_config *o,
                                  &t->work[method], &t->serve[method]);
 }
 
+static tally_status ask_program(auto_conditions *c, const tally_config *, size_t method,
+                                const tally_comm *)
+{
+    const plan_candidate options = auto_typical_candidate(c, method);
+    char flags[CANDIDATE_FLAGS_MAX];
+
+    candidate_print(&options, flags);
+    const double seconds = c->program.timer(c->program.context, flags);
+
+    c->timings.work[method] = seconds >= 0 ? seconds : (double)INFINITY;
+    return TALLY_OK;
+}
+
 tally_status auto_time_methods(auto_conditions *c, const tally_comm *clock)
 {
     if (clock) TALLY_TRY(time_passes(c, clock));
-    return auto_assess_methods(c, time_method, clock);
+    if (!c->program.timer) return auto_assess_methods(c, time_method, clock);
+    c->timings.gpu = c->program.gpu;
+    TALLY_TRY(ask_program(c, NULL, c->base, clock));
+    return auto_assess_methods(c, ask_program, clock);
 }
 
 tally_status auto_time_given(auto_conditions *c, const tally_config *o,

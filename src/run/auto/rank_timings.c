@@ -35,14 +35,22 @@ static void take_slowest(auto_timings *a, const auto_timings *b)
     a->flop = fmax(a->flop, b->flop);
     a->pass = fmax(a->pass, b->pass);
     a->update = fmax(a->update, b->update);
+    /* A rank without a GPU sets the pace of the others. */
+    a->gpu = a->gpu.copy > 0 && b->gpu.copy > 0
+                 ? rates_of_gpu(fmax(a->gpu.pass, b->gpu.pass),
+                                fmax(a->gpu.copy, b->gpu.copy))
+                 : (cost_gpu){0};
 }
 
 /* Each method was timed on one rank, which may be faster than the slowest.  A pass over the weights is
- * too short to tell that alone, and a step may be slow for other reasons than its CPU. */
+ * too short to tell that alone, and a step may be slow for other reasons than its CPU.  A program has timed
+ * them on all ranks. */
 static void take_methods(auto_conditions *c, const auto_timings *rank, double step)
 {
     auto_timings *slowest = &c->timings;
-    const double time = c->speeds.differ ? fmax(rank->pass / slowest->pass, step) : 1;
+    const double time = c->speeds.differ && !c->program.timer
+                            ? fmax(rank->pass / slowest->pass, step)
+                            : 1;
 
     c->speeds.max_saving = fmax(c->speeds.max_saving, 1 - time);
     for (size_t k = 0; k < AUTO_METHODS; k++) {
@@ -82,6 +90,7 @@ tally_status auto_gather_timings(const tally_run *run, step_source steps, double
     TALLY_SCOPED auto_timings *all = NULL;
     late_steps late = {0};
 
+    c->program = steps.costs;
     TALLY_TRY(run->resume && steps.ops ? auto_time_given(c, run->options, run->comm)
                                        : auto_time_methods(c, run->comm));
     TALLY_TRY(tally_gather_new(run->comm, &c->timings, sizeof *all, &all));
@@ -95,6 +104,8 @@ tally_status auto_gather_timings(const tally_run *run, step_source steps, double
     }
     c->steps = (double)steps.steps;
     c->job.sizes = c->timings.load.sizes;
+    c->job.gpu = c->timings.gpu;
+    c->job.is_timed_by_program = c->program.timer;
     run_describe_statistics(run, &c->job);
     TALLY_TRY(auto_compare_speeds(run, times, late, &c->speeds));
     for (int r = 0; r < run->workers; r++)

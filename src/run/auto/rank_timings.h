@@ -11,6 +11,7 @@ typedef struct step_source {
     const trial_ops *ops;
     const workload *of_program;
     uint64_t steps; /* of that program */
+    program_costs costs;
 } step_source;
 
 /* *load <- the time of this rank's steps. */

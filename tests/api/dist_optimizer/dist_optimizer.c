@@ -720,6 +720,52 @@ Test(dist_optimizer, recommends_all_reduce_for_slow_and_unequal_steps)
     expect_ok(tally_launch("sim:ranks=2", recommend, NULL));
 }
 
+/* The methods that take no time on each of two ranks; the others take an hour. */
+typedef struct cheap_methods {
+    char of_rank[2][16];
+    const char *chosen; /* NULL: plain all-reduce */
+} cheap_methods;
+
+static double time_method(void *cheap, const char *flags)
+{
+    return strcmp(flags, "--strategy allreduce") == 0 || strstr(flags, cheap) ? 0
+                                                                              : 3600;
+}
+
+static tally_status recommend_with_costs(tally_comm *c, void *context)
+{
+    static const size_t shape[] = {2000, 2000};
+    cheap_methods *cheap = context;
+    tally_dist_optimizer *o;
+    const char *flags, *reason;
+
+    expect_ok(tally_dist_optimizer_new(&o));
+    expect_ok(tally_dist_optimizer_add(o, "w", TALLY_WEIGHT, 2, shape));
+    tally_dist_optimizer_costs(o, 1e-5, 1e-3, time_method,
+                               cheap->of_rank[tally_comm_rank(c)]);
+    expect_ok(tally_dist_optimizer_recommend(o, c, 0.01, 1000, &flags, &reason));
+    cr_assert(cheap->chosen ? strstr(flags, cheap->chosen) != NULL
+                            : strcmp(flags, "--strategy allreduce") == 0,
+              "%s", flags);
+    tally_dist_optimizer_close(o);
+    return TALLY_OK;
+}
+
+Test(dist_optimizer, recommends_what_is_cheap_on_every_rank)
+{
+    cheap_methods cases[] = {
+        {{"powersgd", "powersgd"},     "powersgd"  },
+        {{"sparseloco", "sparseloco"}, "sparseloco"},
+        {{"bf16", "bf16"},             "bf16"      },
+        {{"vote", "vote"},             "vote"      },
+        {{"powersgd", "bf16"},         NULL        },
+    };
+
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
+        expect_ok(tally_launch("sim:ranks=2,node=1,beta=8e-8", recommend_with_costs,
+                               &cases[i]));
+}
+
 /* ---- errors ---- */
 
 static tally_status misuse(tally_comm *c, void *context)

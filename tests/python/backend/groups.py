@@ -27,7 +27,9 @@ from torch.distributed.optim import ZeroRedundancyOptimizer
 from torch.nn.parallel import DistributedDataParallel as DDP
 
 from tally import TallyError
+from tally._comm import default
 from tally.torch._runner import _two_levels
+from tally.torch._runner._costs import Costs, sample_shapes
 from tally.torch._runner._groups import Groups, equal_groups
 from tally.torch._runner._strategy import Strategy
 from tally.torch._runner._two_levels import TwoLevels
@@ -497,6 +499,20 @@ def test_auto_keeps_the_all_reduce_for_what_local_steps_refuse():
             use("--strategy allreduce")
             model = ddp()
             expect(train(model, optimizer=create(model)), mean)
+
+
+def test_auto_times_a_sample_and_leaves_the_program_as_it_is():
+    assert sample_shapes([(3, 4), ()], 13) == [(3, 4), ()]
+    assert sample_shapes([(50, 2, 5), (250,), (1, 250)], 160) == [(2, 10)] * 4 + [(20,)] * 2 + [(1, 20)] * 2
+    model = mlp()
+    before, state = weights(model), torch.get_rng_state()
+    with contextlib.closing(default().split(RANK)) as alone, contextlib.redirect_stderr(io.StringIO()) as said:
+        costs = Costs([parameter.detach() for parameter in model.parameters()], alone)
+        for flags in "--strategy allreduce", "--strategy vote", TOP_K, "--strategy sparseloco --mix.every 8 --mix.overlap 0":
+            assert 0 < costs.of_method(flags) < math.inf, said.getvalue()
+        assert costs.of_method("--strategy async") == math.inf and ("leaves out" in said.getvalue()) == (RANK == 0)
+        assert costs.of_gpu() == (0, 0) and not alone.exchanges
+    assert torch.equal(weights(model), before) and torch.equal(torch.get_rng_state(), state)
 
 
 def test_copy_and_refusals():

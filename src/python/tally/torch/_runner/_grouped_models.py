@@ -11,6 +11,7 @@ from torch.nn import Module
 from torch.nn.utils import prune
 
 from tally._comm import default
+from tally.torch import _staging
 from tally.torch._backend._process_group import start_maximum
 from tally.torch._runner import _invariants, _replicas
 from tally.torch._runner._groups import Groups
@@ -29,11 +30,12 @@ class GroupedModels:
         count: The models so far.
         exchanges: The backward passes whose gradients were combined.
         waited: The seconds that these have waited for the other groups.
+        is_timing: A wait begins only when the GPU has ended the backward pass, which would otherwise count as waiting.
     """
 
     def __init__(self, groups: Groups, local: LocalSteps, checks: _invariants.Checks) -> None:
         self.groups, self.local, self.checks = groups, local, checks
-        self.is_exact = self.has_plain = False
+        self.is_exact = self.has_plain = self.is_timing = False
         self.exchange: PeerExchange | None = None
         self.count, self.exchanges, self.waited = 0, 0, 0.0
         self.modules: weakref.WeakSet[Module] = weakref.WeakSet()
@@ -88,6 +90,8 @@ class GroupedModels:
     def finish_exchange(self, replicas: list[_replicas.Replica]) -> None:
         """Waits for the gradients of the other groups."""
         if self.exchange is not None:
+            if self.is_timing:
+                _staging.synchronize()
             begin = time.perf_counter()
             start_maximum(default().world.everyone, [0] * 3)  # a rank that has called a collective instead gets an error
             self.exchange.finish(replicas)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import atexit
+import contextlib
 import sys
 import time
 import weakref
@@ -22,6 +23,7 @@ from tally.torch._backend._pending import pending
 from tally.torch._method import unrecorded
 from tally.torch._rounds._length import framework_progress
 from tally.torch._runner import _checkpoints, _replicas
+from tally.torch._runner._costs import Costs
 from tally.torch._runner._grouped_ddp import GroupedDDP
 from tally.torch._runner._grouped_fsdp import GroupedFSDP
 from tally.torch._runner._grouped_models import GroupedModels
@@ -30,7 +32,9 @@ from tally.torch._runner._invariants import Checks
 from tally.torch._runner._local_steps import LocalSteps
 from tally.torch._runner._merge_reports import say
 from tally.torch._runner._peer_exchange import PeerExchange
+from tally.torch._runner._rounds import peers_of
 from tally.torch._runner._strategy import Strategy
+from tally.torch._segment import watch_program
 from tally.torch._torch_internals import check_for_groups, patch, patch_private
 
 _TIMED_STEPS = 3  # that auto takes with all-reduce, after the first
@@ -72,6 +76,8 @@ class TwoLevels:
         _checkpoints.extend(self._models, _trained)
         register_optimizer_step_pre_hook(torch.compiler.disable(self._before_step))
         register_optimizer_step_post_hook(torch.compiler.disable(self._after_step))
+        if self._is_choosing:  # its trials run in a step hook, where no other may be registered
+            watch_program()
         patch(torch.amp.GradScaler, "step", self._step_scaled)
         patch_private("initialize_optimizer_state", self._initialize_state)
         patch(dist.distributed_c10d, "destroy_process_group", self._destroy, dist)
@@ -82,6 +88,7 @@ class TwoLevels:
         strategy.check(self._groups.peer_comm)
         self.strategy = strategy
         self._models.is_exact = strategy.exact and not strategy.every
+        self._models.is_timing = self._is_choosing
         if self._models.exchange is not None:
             self._models.exchange.close()
         monitoring = unrecorded(self._monitoring) if self._is_choosing else self._monitoring
@@ -182,6 +189,15 @@ class TwoLevels:
 
     # ---- auto ----
 
+    def _recommend(self, replicas: list[_replicas.Replica], seconds: float, length: int) -> tuple[str, str]:
+        """The link carries the messages of a whole group, but each of its ranks compresses only its own part."""
+        peers = peers_of(self._groups)
+        own = [replica.values for replica in replicas if peers.exchanges(replica)] or [replicas[0].parameter]
+        shapes = {str(i): replica.parameter.shape for i, replica in enumerate(replicas)}
+        with contextlib.closing(peers.comm.split(peers.comm.rank)) as alone:
+            costs = Costs(own, alone)
+            return recommend(shapes, peers.comm, seconds, length, costs.of_gpu(), costs.of_method)
+
     def _time_step(self, optimizer: Optimizer) -> None:
         self._timed = optimizer
         if torch.cuda.is_initialized():  # type: ignore[no-untyped-call]
@@ -195,8 +211,7 @@ class TwoLevels:
         if _ZERO in (type(o).__name__ for o in self._taken) or any(r.values.dtype == torch.float64 for r in _trained(optimizer)):
             choice = "--strategy allreduce", f"local steps take neither {_ZERO} nor float64"
         elif self._groups.position == 0:
-            shapes = {str(i): r.parameter.shape for i, r in enumerate(_trained(optimizer)) if r.parameter.numel()}
-            choice = recommend(shapes, self._groups.peer_comm, seconds, length)
+            choice = self._recommend([r for r in _trained(optimizer) if r.parameter.numel()], seconds, length)
         flags, reason = default().broadcast_object(choice)
         say(f"--strategy auto chose: {flags}\ntally: because {reason}")
         self._is_choosing, self._timed = False, None
