@@ -103,6 +103,43 @@ echo "exchange = vote" >"$work/exchange.ini"
 expect 2 "exchange.ini:1 selects an exchange" "$TALLY" bench predict "$work/exchange.ini" --link 1gbit,50us
 expect 2 "take one --link" "$TALLY" bench predict --failures 10 --link 1gbit,50us --link 10gbit,25us
 
+# ---- GPUs ----
+python3 - "$TALLY" <<'PYTHON' || fail "the costs of a GPU"
+import json, subprocess, sys
+
+def predict(flags):
+    words = f"bench predict --parameters 100M --hosts 2 --compute 1e-6 --memory 10 --gpu-memory 1000 --json {flags}".split()
+    said = json.loads(subprocess.check_output([sys.argv[1], *words]))
+    return said, {row.get("strategy") or row["exchange"]: row for row in said["rows"]}
+
+def expect(ms, seconds):
+    assert abs(ms / 1e3 / seconds - 1) < 0.02, (ms, seconds)
+
+said, rows = predict("--pcie 5 --link 400gbit,1us")
+assert list(rows) == ["nccl", "allreduce", "vote", "powersgd", "diloco", "sparseloco", "async"], rows
+assert "predicted" in rows["nccl"]["method"] and said["gpu"] == {"pcie_gb_per_s": 5, "memory_gb_per_s": 1000}, said
+real = round(rows["nccl"]["payload_per_host"] / 100e6)
+vector = 100e6 * real
+copy, on_host, on_gpu = vector / 5e9, 2 * vector / 10e9, 2 * vector / 1000e9
+# PCIe is slower than this link.  A round of DiLoCo also waits for both copies, and for four passes on the host.
+expect(rows["nccl"]["step_ms"], copy)
+expect(rows["allreduce"]["step_ms"], copy)
+expect(rows["diloco"]["step_ms"], (3 * copy + 4 * on_host) / 30)
+
+said, rows = predict("--pcie 5 --link 1gbit,1us --all")
+assert "pdadmm" not in rows and not said["plans"] and said["gpu"]["pcie_gb_per_s"] == 5, said
+expect(rows["nccl"]["step_ms"], 8 * vector / 1e9)
+# The host copies what it receives.  P has 4 values for each row and the biases, and Q 4 for each column.
+expect(rows["vote"]["work_ms"], 0.7 * on_gpu + on_host / (8 * real))
+factors = rows["powersgd"]["bytes_per_step"]
+expect(rows["powersgd"]["work_ms"], 2.5 * on_gpu + 7e-9 * 5 / 9 * factors / real + on_host * factors / vector)
+PYTHON
+gpus=("$TALLY" bench predict --parameters 1M --hosts 2 --link "1gbit,50us")
+expect 2 "pcie needs --compute" "${gpus[@]}" --pcie 25
+expect 2 "gpu-memory needs --pcie" "${gpus[@]}" --gpu-memory 900
+expect 2 "pcie=0 is not in" "${gpus[@]}" --compute 1 --pcie 0
+expect 2 "bare is predicted only for CPUs" "${gpus[@]}" --compute 1 --pcie 25 --bare
+
 # ---- predicted against simulated, with a slow host and with shared links ----
 for net in sim:ranks=4,beta=4e-7,slow_node=2,slow_factor=5 sim:ranks=4,node=2,beta=8e-7; do
     "$TALLY" bench exchange "${job[@]}" --comm $net --repeats 24 --quiet --json >"$work/seen" || fail "exchange on $net"

@@ -18,13 +18,30 @@ static void assume_compute(const bench_predictor *b, strategies_table *t)
 {
     const bench_plan *p = &b->plan;
 
-    json_object_set_new(t->result, "threads", json_integer((json_int_t)p->threads));
     strategies_assume(
         t, "compute: %s for %.0f samples (%s); %zu thread%s%s: %s GFLOP/s, %s GB/s",
         CLI_SECONDS(p->compute), p->batch, bench_compute_basis(p), p->threads,
         tally_text_plural(p->threads),
         t->job->request.resolved->threads ? "" : " (see --threads)",
         TALLY_DIGITS(bench_flops(p) / 1e9, 3), TALLY_DIGITS(p->core.memory / 1e9, 3));
+}
+
+static void assume_gpu(const bench_predictor *b, strategies_table *t)
+{
+    const bench_gpu *gpu = &b->job->given.gpu;
+
+    json_object_set_new(t->result, "gpu",
+                        json_pack("{s:f s:f}", "pcie_gb_per_s", gpu->pcie / 1e9,
+                                  "memory_gb_per_s", gpu->memory / 1e9));
+    strategies_assume(
+        t, "GPU: %s for %.0f samples, PCIe %g GB/s (given); memory %g GB/s (%s)",
+        CLI_SECONDS(b->plan.compute), b->plan.batch, gpu->pcie / 1e9, gpu->memory / 1e9,
+        b->job->gpu_memory_words ? "given" : "see --gpu-memory");
+    strategies_assume(t, "host: %zu thread%s, %s GB/s", b->plan.threads,
+                      tally_text_plural(b->plan.threads),
+                      TALLY_DIGITS(b->plan.core.memory / 1e9, 3));
+    strategies_assume(t, BENCH_NCCL
+                      ": predicted at the full rate of the links, without CPU time");
 }
 
 /* Among several links, the line describes the fastest that uses TCP. */
@@ -68,7 +85,12 @@ void bench_assume(const bench_predictor *b, strategies_table *t)
     const int ranks = tally_ranks_per_node(net);
     char racks[TALLY_SLOW_TEXT_MAX];
 
-    assume_compute(b, t);
+    json_object_set_new(t->result, "threads",
+                        json_integer((json_int_t)b->plan.threads));
+    if (cost_has_gpu(&b->plan.job))
+        assume_gpu(b, t);
+    else
+        assume_compute(b, t);
     if (b->job->link_count > 1)
         strategies_assume(t, "links: as in the table, with %d rank%s per host", ranks,
                           tally_text_plural((uint64_t)ranks));

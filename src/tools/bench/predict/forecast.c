@@ -170,7 +170,8 @@ static void write_rows(bench_predictor *b, size_t link, int ranks)
         bench_note(b, c, ranks,
                    "warning: no speedup, since a single %s is about as fast, or faster",
                    b->base_ranks > 1 ? "host" : "rank");
-    bench_note_best_plan(b, c, ranks);
+    /* That plan is for tally train, which has no GPUs. */
+    if (!cost_has_gpu(&b->plan.job)) bench_note_best_plan(b, c, ranks);
 }
 
 static void write_steps(bench_predictor *b)

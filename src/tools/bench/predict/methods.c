@@ -38,8 +38,8 @@ static const struct preset {
     {default_server,                "strategy", "async", false},
 };
 
-static_assert(sizeof presets / sizeof *presets + 2 <= BENCH_METHODS_MAX,
-              "the presets, gather and the given method");
+static_assert(sizeof presets / sizeof *presets + 3 <= BENCH_METHODS_MAX,
+              "the presets, gather, the given method and NCCL");
 
 bool bench_methods_share(const char *name)
 {

@@ -41,6 +41,12 @@ tally_status bench_method_request(const bench_methods *m, const bench_method *ro
 /* NULL if the options select none. */
 const bench_method *bench_methods_given(const bench_methods *m);
 
+/* The first preset, which is all-reduce. */
+static inline const bench_method *bench_methods_plain(const bench_methods *m)
+{
+    return m->at + m->at[0].is_given;
+}
+
 /* Whether all rows share this option of a run. */
 bool bench_methods_share(const char *name);
 

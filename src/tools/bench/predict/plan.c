@@ -213,6 +213,7 @@ static tally_status look_at(planner *m, tally_run *run)
     p->job = (cost_job){.sizes = run_cost_sizes(run, (size_t)m->given->factors),
                         .net = run->f,
                         .samples = (size_t)run->sampler.train_count};
+    p->job.gpu = bench_gpu_cost(&m->given->gpu, p->job.sizes.weights);
     run_describe_statistics(run, &p->job);
     p->facts = &run_internals_of(run)->facts;
     p->is_compute_given = !isnan(m->given->compute);

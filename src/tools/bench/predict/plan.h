@@ -7,10 +7,16 @@
 
 #include <jansson.h>
 
+/* Bytes per second.  Zero: the ranks compute on CPUs. */
+typedef struct bench_gpu {
+    double pcie, memory;
+} bench_gpu;
+
 /* What is not measured, or not here. */
 typedef struct bench_given {
-    double compute;    /* seconds of a step on one rank; NAN: measure */
-    bench_core core;   /* where it will run; NAN: as here */
+    double compute;  /* seconds of a step on one rank; NAN: measure */
+    bench_core core; /* where it will run; NAN: as here */
+    bench_gpu gpu;
     uint64_t factors;  /* columns of powersgd's */
     bool strong;       /* the ranks share one batch */
     bool bare;         /* leave out what an exchange computes */
@@ -30,6 +36,9 @@ static inline const char *bench_compute_basis(const bench_plan *p)
     if (p->job.is_modeled) return "modeled";
     return p->is_compute_given ? "given" : p->is_estimated ? "estimated" : "measured";
 }
+
+/* gpu.c */
+cost_gpu bench_gpu_cost(const bench_gpu *gpu, size_t weights);
 
 void bench_plan_close(bench_plan *p);
 

@@ -61,7 +61,7 @@ static tally_status measure_net(bench_predictor *b)
 static tally_status print_json(bench_predictor *b)
 {
     return bench_print_json(
-        json_pack("{s:s s:I s:f s:f s:f s:f s:f s:f s:i s:s s:I s:s s:o s:O s:O}",
+        json_pack("{s:s s:I s:f s:f s:f s:f s:f s:f s:i s:s s:I s:s s:O* s:o s:O s:O}",
                   "bench", "predict", "weights", (json_int_t)b->plan.job.sizes.weights,
                   "batch", b->plan.batch, "compute_ms", 1e3 * b->plan.compute,
                   "compute_gflop", b->plan.load.flops / 1e9, "compute_mb",
@@ -70,7 +70,8 @@ static tally_status print_json(bench_predictor *b)
                   b->plan.core.memory / 1e9, "ranks_a_node", b->clusters->node,
                   "scaling", b->plan.strong ? "strong" : "weak", "threads",
                   (json_int_t)b->plan.threads, "transport",
-                  html_text(b->strategies.result, "transport"), "links",
+                  html_text(b->strategies.result, "transport"), "gpu",
+                  json_object_get(b->strategies.result, "gpu"), "links",
                   bench_describe_links(b), "notes", b->notes, "plans", b->plans),
         &b->table);
 }
@@ -310,10 +311,14 @@ static const bench_topic topic = {
         "selects one row. tally bench exchange measures the same rows.\n\n" STRATEGIES_LEGEND
         "\n"
         "With --all, or without --parameters and --hosts, it lists every method and algorithm, and the\n"
-        "plan of --strategy auto. With --pipeline it simulates the stages of a model of any size.\n",
+        "plan of --strategy auto. With --pipeline it simulates the stages of a model of any size.\n"
+        "\n"
+        "With --pcie, each rank has a GPU that takes --compute for a step. The rows are then the strategies\n"
+        "of a PyTorch program, and nccl: the predicted time of DDP with NCCL's plain all-reduce.\n",
     .examples =
         "  tally bench predict --parameters 25M --hosts 8..256 --link 10gbit,25us\n"
         "  tally bench predict --parameters 25M --link 10gbit,25us --link 25gbit,25us --comm.tcp_byte 1e-10\n"
+        "  tally bench predict --parameters 124M --compute 0.08 --pcie 25 --hosts 2,8 --link 1gbit,50us\n"
         "  mpirun --hostfile hosts tally bench predict --parameters 25M --compute 0.2 --html costs.html\n"
         "  tally bench predict --ranks 8 --link 100mbit,20ms --strategy sparseloco --mix.every 20\n"
         "  tally bench predict --pipeline 4 --ranks 4,8 --link 100mbit,50us --model.hidden 512x512x512\n"
@@ -356,6 +361,10 @@ tally_status bench_predict(cli_failure *failure, int count, char *const *words)
                                 "matmul GFLOP/s of a target rank (as --compute)"                                                                    },
         {"memory",          &j.memory_words,           NULL,               "X",
                                 "memory GB/s of a target rank (as --compute)"                                                                       },
+        {"pcie",            &j.pcie_words,             NULL,               "X",
+                                "GB/s between a rank's GPU and its host, in each direction; needs --compute"                                        },
+        {"gpu-memory",      &j.gpu_memory_words,       NULL,               "X",
+                                "memory GB/s of that GPU (2000)"                                                                                    },
         {"scaling",         &j.scaling,                NULL,               "weak|strong",
                                 "the batch size per rank of tally train, or a fixed global one (weak)"                                              },
         {"factors",         &j.factor_words,           NULL,               "N",

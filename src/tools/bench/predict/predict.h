@@ -14,7 +14,7 @@ enum { BENCH_MAX_RANKS = 1 << 24, BENCH_MAX_COLUMNS = 17 };
 /* The command line, as text and parsed. */
 typedef struct bench_request {
     const char *rank_words, *net_words, *scaling, *factor_words;
-    const char *product_words, *memory_words;
+    const char *product_words, *memory_words, *pcie_words, *gpu_memory_words;
     bench_given given;
     cli_sizes ranks;         /* of --ranks, ascending */
     uint64_t ranks_per_host; /* 0: not given */

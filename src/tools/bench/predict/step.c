@@ -349,8 +349,7 @@ static tally_status predict_row(const bench_plan *p, const bench_cluster *c, int
 
 bench_step bench_plain_step(const bench_plan *p, const bench_cluster *c, int ranks)
 {
-    const bench_method *m =
-        p->methods.at + p->methods.at[0].is_given; /* the first preset */
+    const bench_method *m = bench_methods_plain(&p->methods);
     bench_step s;
 
     return predict(p, c, ranks, m, &s) ? (bench_step){.samples = (double)NAN} : s;
@@ -376,6 +375,9 @@ int bench_steps(const bench_plan *p, const bench_cluster *c, int ranks,
         count += predict_row(p, c, ranks, m, &steps[count]) == TALLY_OK;
         tally_error_clear();
     }
+    if (cost_has_gpu(&p->job))
+        count += bench_step_of_nccl(p, c, ranks, &steps[count]) == TALLY_OK;
+    tally_error_clear();
     qsort(steps, (size_t)count, sizeof *steps, by_samples);
     return count;
 }

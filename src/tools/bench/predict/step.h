@@ -106,6 +106,12 @@ int bench_steps(const bench_plan *p, const bench_cluster *c, int ranks,
 /* A step of all-reduce on so many ranks; its samples are NAN if it has no prediction. */
 bench_step bench_plain_step(const bench_plan *p, const bench_cluster *c, int ranks);
 
+#define BENCH_NCCL "nccl"
+
+/* gpu.c: a step of PyTorch's DDP with NCCL's ring all-reduce. */
+tally_status bench_step_of_nccl(const bench_plan *p, const bench_cluster *c, int ranks,
+                                bench_step *s);
+
 /* Returns TALLY_OPTION if the given method is not among them. */
 tally_status bench_steps_check(const bench_plan *p, const bench_cluster *c, int ranks);
 

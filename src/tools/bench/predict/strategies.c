@@ -1,8 +1,21 @@
-/* strategies.c — the prediction of the four strategies for each number of hosts. */
+/* strategies.c — the prediction of the main strategies for each number of hosts. */
 
 #include "run/method.h"
 #include "tools/bench/predict/predict.h"
 #include "tools/bench/strategies/table.h"
+
+static tally_status add_nccl_row(bench_predictor *b, const bench_cluster *c, int ranks)
+{
+    bench_step s;
+
+    TALLY_TRY(bench_step_of_nccl(&b->plan, c, ranks, &s));
+    strategies_row row = bench_row_of(&s, c, ranks);
+
+    row.method = "fp32 ring, predicted baseline";
+    row.speedup = bench_rank_row(b, c, &s, ranks);
+    strategies_add(&b->strategies, &row);
+    return TALLY_OK;
+}
 
 static tally_status add_row(bench_predictor *b, const bench_cluster *c,
                             const char *name, int ranks)
@@ -20,17 +33,23 @@ static tally_status add_row(bench_predictor *b, const bench_cluster *c,
     return TALLY_OK;
 }
 
+static void add_refusal(bench_predictor *b, const bench_cluster *c, const char *name,
+                        int ranks)
+{
+    strategies_add_failure(
+        &b->strategies,
+        &(strategies_row){name, bench_network_of(c, ranks).nodes, ranks}, "refused");
+}
+
 static void add_rows(bench_predictor *b, size_t link, int ranks)
 {
     const bench_cluster *c = &b->clusters[link];
 
     b->strategies.network = bench_largest_network(b, link);
+    if (cost_has_gpu(&b->plan.job) && add_nccl_row(b, c, ranks))
+        add_refusal(b, c, BENCH_NCCL, ranks);
     for (const char *const *name = b->job->strategies.names; *name; name++)
-        if (add_row(b, c, *name, ranks))
-            strategies_add_failure(
-                &b->strategies,
-                &(strategies_row){*name, bench_network_of(c, ranks).nodes, ranks},
-                "refused");
+        if (add_row(b, c, *name, ranks)) add_refusal(b, c, *name, ranks);
 }
 
 tally_status bench_predict_strategies(bench_predictor *b)

@@ -89,6 +89,15 @@ tally_status strategies_job_read(strategies_job *j, const bench_call *call,
     return TALLY_OK;
 }
 
+void strategies_job_use_gpus(strategies_job *j)
+{
+    static const char *const of_programs[STRATEGIES_MAX] = {
+        "allreduce", "vote", "powersgd", "diloco", "sparseloco", "async"};
+
+    if (!tally_settings_winner(&j->request, "strategy"))
+        memcpy(j->names, of_programs, sizeof of_programs);
+}
+
 static bool takes_all_samples(const char *trainer)
 {
     return trainer && tally_spec_provides(&tally_trainer_family, trainer, "full_batch");

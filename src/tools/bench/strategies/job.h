@@ -9,7 +9,7 @@
 #include "tools/bench/html/html.h"
 
 enum {
-    STRATEGIES_MAX = 4,
+    STRATEGIES_MAX = 6,
     STRATEGIES_MAX_LINKS = 8,
     STRATEGIES_HIDDEN_LAYERS = 8,
     STRATEGIES_STEPS = 1000
@@ -44,6 +44,9 @@ typedef struct strategies_job {
 /* The caller closes the options of j->request, after a failure too.  Returns TALLY_OPTION. */
 tally_status strategies_job_read(strategies_job *j, const bench_call *call,
                                  const settings *given);
+
+/* Selects the strategies of a PyTorch program, unless the request names one. */
+void strategies_job_use_gpus(strategies_job *j);
 
 /* *request <- that of `tally train --strategy NAME` on so many ranks.  It is zeroed before, and
  * the caller closes its options. */

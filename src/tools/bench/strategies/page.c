@@ -21,7 +21,7 @@ static const cli_column fields[] = {
 /* A line for each strategy and link, of the rows' values of y.column. */
 static tally_status draw(html_page *p, plot_caption caption, plot_axis y)
 {
-    enum { LINES = STRATEGIES_MAX * STRATEGIES_MAX_LINKS };
+    enum { LINES = (STRATEGIES_MAX + 1) * STRATEGIES_MAX_LINKS }; /* with a baseline */
 
     plot_series lines[LINES] = {0};
     plot_style styles[LINES];

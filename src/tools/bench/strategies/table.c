@@ -233,9 +233,10 @@ void strategies_add(strategies_table *t, const strategies_row *row)
                      "exchange_ms", cli_json_number(1e3 * figures.exchange), "step_ms",
                      cli_json_number(1e3 * row->step), "efficiency",
                      cli_json_number(figures.efficiency), "method",
-                     abbreviate_method(row, method), "flags", row->choice->flags,
-                     "speedup", row->speedup > 0 ? cli_json_number(row->speedup) : NULL,
-                     "link", row->link));
+                     row->method ? row->method : abbreviate_method(row, method),
+                     "flags", row->choice->flags, "speedup",
+                     row->speedup > 0 ? cli_json_number(row->speedup) : NULL, "link",
+                     row->link));
 }
 
 void strategies_add_failure(strategies_table *t, const strategies_row *row,

@@ -18,6 +18,7 @@ typedef struct strategies_row {
     double step, compute; /* seconds; the latter as a mean over the workers */
     size_t layers;        /* the dense layers of the model */
     const tally_config *options;
+    const char *method; /* in place of their abbreviation; or NULL */
     const auto_choice *choice;
     double speedup;   /* 0 or NAN: there is none */
     const char *link; /* as given, if the table compares several; else NULL */
