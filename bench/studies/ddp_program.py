@@ -3,10 +3,12 @@
 The global batch is the same on any number of ranks.  Rank 0 prints the test loss and accuracy as JSON.
 """
 import gzip
+import itertools
 import json
 import math
 import pathlib
 import sys
+from collections.abc import Iterator
 from typing import NamedTuple
 
 import torch
@@ -14,7 +16,21 @@ import torch.distributed as dist
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-CONTEXT, WIDTH, HEADS = 48, 64, 4
+
+class GptSize(NamedTuple):
+    context: int = 48
+    width: int = 64
+    heads: int = 4
+    depth: int = 3
+    batch: int = 24
+    rate: float = 3e-3
+
+
+class ResnetSize(NamedTuple):
+    widths: tuple[int, ...] = (16, 32, 64)  # of the stages
+    depth: int = 1  # blocks of a stage
+    first_stride: int = 2
+    batch: int = 128
 
 
 class Job(NamedTuple):
@@ -27,27 +43,33 @@ class Job(NamedTuple):
 
 
 class Gpt(nn.Module):
-    def __init__(self, vocabulary: int) -> None:
+    def __init__(self, vocabulary: int, size: GptSize) -> None:
         super().__init__()
-        self.tokens = nn.Parameter(0.02 * torch.randn(vocabulary, WIDTH))
-        self.positions = nn.Parameter(0.02 * torch.randn(CONTEXT, WIDTH))
+        self.tokens = nn.Parameter(0.02 * torch.randn(vocabulary, size.width))
+        self.positions = nn.Parameter(0.02 * torch.randn(size.context, size.width))
         self.blocks = nn.ModuleList(
-            nn.TransformerEncoderLayer(WIDTH, HEADS, 4 * WIDTH, 0, "gelu", batch_first=True, norm_first=True) for _ in range(3))
-        self.norm = nn.LayerNorm(WIDTH)
+            nn.TransformerEncoderLayer(size.width, size.heads, 4 * size.width, 0, "gelu", batch_first=True, norm_first=True)
+            for _ in range(size.depth))
+        self.norm = nn.LayerNorm(size.width)
 
     def forward(self, tokens: Tensor) -> Tensor:
         x = F.embedding(tokens, self.tokens) + self.positions
+        mask = nn.Transformer.generate_square_subsequent_mask(len(self.positions), x.device)
         for block in self.blocks:
-            x = block(x, nn.Transformer.generate_square_subsequent_mask(CONTEXT), is_causal=True)
+            x = block(x, mask, is_causal=True)
         return F.linear(self.norm(x), self.tokens).flatten(0, 1)
 
 
-def gpt(data: pathlib.Path) -> Job:
-    characters, text = torch.tensor(list((data / "text/tinyshakespeare.txt").read_bytes())).unique(return_inverse=True)
-    rows = text.unfold(0, CONTEXT + 1, CONTEXT)
+def characters(data: pathlib.Path) -> Tensor:
+    return torch.tensor(list((data / "text/tinyshakespeare.txt").read_bytes())).unique(return_inverse=True)[1]
+
+
+def gpt(tokens: Tensor, size: GptSize = GptSize()) -> Job:
+    """The job is on the device of the tokens."""
+    rows = tokens.unfold(0, size.context + 1, size.context)
     train, test = ((part[:, :-1], part[:, 1:]) for part in rows.tensor_split([len(rows) * 19 // 20]))
-    model = Gpt(len(characters))
-    return Job(model, torch.optim.AdamW(model.parameters(), 3e-3, (0.9, 0.99), weight_decay=0.1), train, test, 24, 1)
+    model = Gpt(int(tokens.max()) + 1, size).to(tokens.device)
+    return Job(model, torch.optim.AdamW(model.parameters(), size.rate, (0.9, 0.99), weight_decay=0.1), train, test, size.batch, 1)
 
 
 def convolution(inputs: int, outputs: int, size: int, stride: int) -> nn.Module:
@@ -64,41 +86,63 @@ class Residual(nn.Module):
         return F.relu(self.branch(x) + self.shortcut(x))
 
 
-def resnet(data: pathlib.Path) -> Job:
+def resnet(folder: pathlib.Path, size: ResnetSize = ResnetSize(), device: torch.device | str = "cpu") -> Job:
     def read(name: str, header: int) -> Tensor:
-        packed = (data / f"fashion-mnist/{name}-ubyte.gz").read_bytes()
-        return torch.frombuffer(bytearray(gzip.decompress(packed)[header:]), dtype=torch.uint8)
+        packed = (folder / f"{name}-ubyte.gz").read_bytes()
+        return torch.frombuffer(bytearray(gzip.decompress(packed)[header:]), dtype=torch.uint8).to(device)
 
     train, test = ((read(f"{part}-images-idx3", 16).view(-1, 1, 28, 28) / 90 - 0.8, read(f"{part}-labels-idx1", 8).long())
                    for part in ("train", "t10k"))
-    model = nn.Sequential(convolution(1, 16, 3, 2), nn.ReLU(), Residual(16, 16, 1), Residual(16, 32, 2), Residual(32, 64, 2),
-                          nn.AdaptiveAvgPool2d(1), nn.Flatten(), nn.Linear(64, 10))
-    return Job(model, torch.optim.SGD(model.parameters(), 0.1, momentum=0.9, weight_decay=5e-4), train, test, 128, math.inf)
+    widths = [size.widths[0], *(width for width in size.widths for _ in range(size.depth))]
+    model = nn.Sequential(convolution(1, widths[0], 3, size.first_stride), nn.ReLU(),
+                          *(Residual(inputs, outputs, 1 + (outputs > inputs)) for inputs, outputs in itertools.pairwise(widths)),
+                          nn.AdaptiveAvgPool2d(1), nn.Flatten(), nn.Linear(widths[-1], 10)).to(device)
+    return Job(model, torch.optim.SGD(model.parameters(), 0.1, momentum=0.9, weight_decay=5e-4), train, test, size.batch, math.inf)
 
 
-def main(name: str, data: str, steps: int, seed: int) -> None:
-    dist.init_process_group("gloo")
-    rank, size = dist.get_rank(), dist.get_world_size()
-    torch.manual_seed(seed)
-    job = {"gpt": gpt, "resnet": resnet}[name](pathlib.Path(data))
-    model = nn.parallel.DistributedDataParallel(job.model)
-    schedule = torch.optim.lr_scheduler.LambdaLR(job.optimizer, lambda t: min(10 * (t + 1) / steps, (1 - t / steps) / 0.9))
+def rate_factor(step: int, steps: int) -> float:
+    return min(10 * (step + 1) / steps, (1 - step / steps) / 0.9)
+
+
+def batches(job: Job) -> Iterator[tuple[Tensor, Tensor]]:
+    """Yields this rank's inputs and labels of each step.  All ranks must have the same random state."""
     inputs, labels = job.train
-    order = torch.cat([torch.randperm(len(inputs)) for _ in range(1 + steps * job.batch // len(inputs))])
-    for rows in order.split(job.batch)[:steps]:
+    order = torch.empty(0, dtype=torch.long, device=inputs.device)
+    while True:
+        while len(order) < job.batch:
+            order = torch.cat([order, torch.randperm(len(inputs)).to(order.device)])
+        rows, order = order[dist.get_rank():job.batch:dist.get_world_size()], order[job.batch:]
+        yield inputs[rows], labels[rows].flatten()
+
+
+@torch.no_grad()
+def evaluate(job: Job) -> dict[str, float]:
+    job.model.eval()
+    loss = correct = 0.0
+    for inputs, labels in zip(*(part.split(job.batch) for part in job.test)):
+        logits = job.model(inputs)
+        loss += F.cross_entropy(logits, labels.flatten(), reduction="sum").item()
+        correct += (logits.argmax(1) == labels.flatten()).sum().item()
+    job.model.train()
+    return {"loss": loss / job.test[1].numel(), "accuracy": 100 * correct / job.test[1].numel()}
+
+
+def main(name: str, data: pathlib.Path, steps: int, seed: int) -> None:
+    dist.init_process_group("gloo")
+    torch.manual_seed(seed)
+    job = gpt(characters(data)) if name == "gpt" else resnet(data / "fashion-mnist")
+    model = nn.parallel.DistributedDataParallel(job.model)
+    schedule = torch.optim.lr_scheduler.LambdaLR(job.optimizer, lambda step: rate_factor(step, steps))
+    for inputs, labels in itertools.islice(batches(job), steps):
         job.optimizer.zero_grad()
-        F.cross_entropy(model(inputs[rows[rank::size]]), labels[rows[rank::size]].flatten()).backward()
+        F.cross_entropy(model(inputs), labels).backward()
         nn.utils.clip_grad_norm_(model.parameters(), job.max_norm)
         job.optimizer.step()
         schedule.step()
-    if rank == 0:
-        with torch.no_grad():
-            logits = torch.cat([job.model.eval()(part) for part in job.test[0].split(256)])
-        answers = job.test[1].flatten()
-        print(json.dumps({"loss": F.cross_entropy(logits, answers).item(),
-                          "accuracy": 100 * (logits.argmax(1) == answers).float().mean().item()}), flush=True)
+    if dist.get_rank() == 0:
+        print(json.dumps(evaluate(job)), flush=True)
     dist.destroy_process_group()
 
 
 if __name__ == "__main__":
-    main(sys.argv[1], sys.argv[2], int(sys.argv[3]), int(sys.argv[4]))
+    main(sys.argv[1], pathlib.Path(sys.argv[2]), int(sys.argv[3]), int(sys.argv[4]))
