@@ -1,5 +1,6 @@
 """The calls of tally/sync.h for PyTorch's tensors, in host or GPU memory."""
 import ctypes
+from typing import Any
 
 import numpy as np
 import torch
@@ -18,7 +19,8 @@ class Sync:
     """An exchange of fixed tensors, which each step overwrites."""
 
     def __init__(self, method, tensors):
-        self.exchange = tally.Exchange({f"t{i}": tuple(t.shape) for i, t in enumerate(tensors)}, **METHODS[method])
+        options: Any = METHODS.get(method, {"compression": method})
+        self.exchange = tally.Exchange({f"t{i}": tuple(t.shape) for i, t in enumerate(tensors)}, **options)
         self.comm, self.count, self.is_cuda = self.exchange.comm, len(tensors), tensors[0].is_cuda
         self.kind = SCALED_SIGNS if method == "vote" else MEAN
         self.addresses = (ctypes.c_void_p * self.count)(*(tensor.data_ptr() for tensor in tensors))

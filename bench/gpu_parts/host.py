@@ -11,6 +11,7 @@ import tally.torch as tally
 from models import report, shapes_of
 
 WARM_UP, STEPS = 2, 7
+STRATEGIES = "allreduce", "vote", "powersgd"
 
 
 def contender(strategy, gradients):
@@ -34,10 +35,10 @@ def contender(strategy, gradients):
 def measure(model, shapes):
     torch.manual_seed(tally.rank())
     gradients = [torch.randn(shape) for shape in shapes]
-    steps = [contender(strategy, gradients) for strategy in ("allreduce", "vote")]
-    allreduce, vote = zip(*[[step() for step in steps] for _ in range(WARM_UP + STEPS)][WARM_UP:])
+    steps = [contender(strategy, gradients) for strategy in STRATEGIES]
+    seconds = zip(*[[step() for step in steps] for _ in range(WARM_UP + STEPS)][WARM_UP:])
     if tally.rank() == 0:
-        report(model=model, weights=sum(map(torch.numel, gradients)), allreduce=allreduce, vote=vote)
+        report(model=model, weights=sum(map(torch.numel, gradients)), **dict(zip(STRATEGIES, seconds)))
 
 
 if __name__ == "__main__":

@@ -1,8 +1,8 @@
 """kernel_times.py full|small MODEL...: what a step costs with float32 tensors on a GPU.  For two ranks; rank 0 measures.
 
 The ranks may share the GPU, so they take turns in send and summarize, and the calls of rank 0 find the messages of
-rank 1 waiting.  Some steps run under PyTorch's profiler, for the GPU's times and bytes; others without it, for the
-time in the library's calls.
+rank 1 waiting.  PowerSGD alternates between kernels and sums, so its calls include waits for rank 1.  Some steps run under
+PyTorch's profiler, for the GPU's times and bytes; others without it, for the time in the library's calls.
 """
 import collections
 import json
@@ -19,6 +19,7 @@ from calls import Sync
 from models import DEVICE, report, shapes_of
 
 WARM_UP, STEPS = 3, 10
+METHODS = "vote", "sign:block=64", "powersgd", "bf16", "qsgd:levels=127,norm=inf", "topk:k=0.01"
 
 
 def copy_seconds(target, source):
@@ -91,5 +92,5 @@ def measure(model, method, shapes):
 
 if __name__ == "__main__":
     for name in sys.argv[2:]:
-        for chosen in "vote", "sign:block=64":
+        for chosen in METHODS:
             measure(name, chosen, shapes_of(name, sys.argv[1] == "small"))

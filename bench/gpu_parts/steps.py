@@ -5,19 +5,18 @@ its loss.  Then it is timed at each rate.
 """
 import argparse
 import gc
-import pathlib
-import shlex
-import subprocess
-import time
+from collections.abc import Callable
 
 import torch
 import torch.distributed as dist
-from torch.distributed.algorithms.ddp_comm_hooks import default_hooks, powerSGD_hook
+from torch.nn import Module
+from torch.optim import Optimizer
 
 from models import CUDA, DEVICE, build, report
+from training import Training, parser
 
 
-def training(name, is_small):
+def build_job(name: str, is_small: bool) -> tuple[Module, Optimizer, Callable[[Module], torch.Tensor]]:
     """Returns a model, its optimizer, and the function for its loss."""
     torch.manual_seed(0)
     with DEVICE:
@@ -34,81 +33,25 @@ def training(name, is_small):
             lambda m: torch.nn.functional.cross_entropy(m(images), labels))
 
 
-def distributed(method, model):
-    """The runner's strategies and `ddp` need no hook."""
-    if method == "local":
-        return model
-    model = torch.nn.parallel.DistributedDataParallel(model, gradient_as_bucket_view=True, broadcast_buffers=False)
-    if method == "bf16":
-        model.register_comm_hook(None, default_hooks.bf16_compress_hook)
-    elif method == "powersgd":
-        state = powerSGD_hook.PowerSGDState(None, matrix_approximation_rank=4, start_powerSGD_iter=2)
-        model.register_comm_hook(state, powerSGD_hook.powerSGD_hook)
-    elif method == "hook":
-        from tally.torch import Hook
-        model.register_comm_hook(None, Hook(strategy="vote"))
-    return model
-
-
-def sent_bytes():
-    lines = pathlib.Path("/proc/net/dev").read_text().splitlines()
-    return next(int(line.partition(":")[2].split()[8]) for line in lines if "eth0:" in line)
-
-
-def wait_for_all():
-    if CUDA:
-        torch.cuda.synchronize()
-    dist.barrier()
-
-
-def take(steps, model, optimizer, loss_of):
-    """Returns the seconds and the sent bytes per step, and the last loss, all of rank 0."""
-    wait_for_all()
-    begin, before = time.perf_counter(), sent_bytes()
-    for _ in range(steps):
-        optimizer.zero_grad()
-        with torch.autocast(DEVICE.type, torch.bfloat16, enabled=CUDA):
-            loss = loss_of(model)
-        loss.backward()
-        optimizer.step()
-    wait_for_all()
-    figures = torch.tensor([(time.perf_counter() - begin) / steps, (sent_bytes() - before) / steps, loss.item()],
-                           device=DEVICE)
-    dist.broadcast(figures, 0)
-    return figures.tolist()
-
-
-def measure(name, method, options):
-    def set_rate(rate):
+def measure(method: str, options: argparse.Namespace) -> None:
+    training = Training(method, options, *build_job(options.model, options.size == "small"))
+    start = training.start()
+    training.take(options.first_steps - training.steps)
+    loss = training.loss
+    for result in training.time_rates():
         if dist.get_rank() == 0:
-            subprocess.run([*shlex.split(options.set_rate), rate], check=True)
-
-    model, optimizer, loss_of = training(name, options.size == "small")
-    job = distributed(method, model), optimizer, loss_of
-    loss = take(options.first_steps, *job)[2]
-    for rate in ["none"] if method == "local" else options.rates:
-        set_rate(rate)
-        steps = max(1, round(options.seconds / take(1, *job)[0]))
-        seconds, sent, _ = take(steps, *job)
-        if dist.get_rank() == 0:
-            report(model=name, method=method, rate=rate, seconds=seconds, steps=steps, bytes=sent, loss=loss)
-    set_rate("none")
+            report(**result, **start, loss=loss)
+    training.finish()
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("size", choices=("full", "small"))
-    for name in "--models", "--methods", "--rates":
-        parser.add_argument(name, nargs="+", required=True)
-    parser.add_argument("--first-steps", type=int, required=True)
-    parser.add_argument("--seconds", type=float, required=True, help="of each measurement")
-    parser.add_argument("--set-rate", required=True, help="the command that takes a rate")
-    options = parser.parse_args()
+def main() -> None:
+    p = parser(__doc__)
+    p.add_argument("--first-steps", type=int, required=True)
+    options = p.parse_args()
     dist.init_process_group("nccl" if CUDA else "gloo")
-    for name in options.models:
-        for method in options.methods:
-            measure(name, method, options)
-            gc.collect()
+    for method in options.methods:
+        measure(method, options)
+        gc.collect()
     dist.destroy_process_group()
 
 
