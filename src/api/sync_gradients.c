@@ -292,22 +292,24 @@ static tally_status factor_of(tally_sync *s, size_t i, const double *all, scalin
     return TALLY_OK;
 }
 
-static tally_status store_results(tally_sync *s, const double *all,
-                                  tally_sync_result kind, double scale)
+static scaling scaling_of(tally_sync *s, const double *all, tally_sync_result kind,
+                          double scale)
 {
     const double move = s->passes.count ? update_means(s, all) : 1;
-    const scaling c = {kind, scale, move, tally_vote_gain(&s->exchange),
-                       move < 1 || move > 1};
 
+    return (scaling){kind, scale, move, tally_vote_gain(&s->exchange),
+                     move < 1 || move > 1};
+}
+
+static tally_status store_results(tally_sync *s, const double *all, scaling c)
+{
     for (size_t i = 0; i < s->layout.count; i++) {
         double factor = 0;
 
         if (s->inputs[i].values) TALLY_TRY(factor_of(s, i, all + 2 * i, c, &factor));
         s->work.tensors[i] = sync_tensor(s, i, factor);
     }
-    TALLY_TRY(device_exchange_store(&s->on_device, s->work.tensors, true));
-    if (!c.has_moved) return TALLY_OK;
-    return sync_passes_clear(&s->passes, &s->exchange, &s->on_device.state, s->step);
+    return device_exchange_store(&s->on_device, s->work.tensors, true);
 }
 
 /* All inputs, with the same factor. */
@@ -323,6 +325,7 @@ static const device_tensor *scaled_inputs(tally_sync *s, double factor)
 static tally_status drop(tally_sync *s, double rate, bool has_sent, bool has_overflowed)
 {
     if (has_sent) TALLY_TRY(exchange(s, rate, false, false));
+    if (has_sent) TALLY_TRY(device_exchange_discard(&s->on_device));
     sync_passes_note(&s->passes, has_overflowed ? SYNC_OVERFLOW
                                  : has_sent     ? SYNC_PASS
                                                 : SYNC_NOTHING_SENT);
@@ -369,8 +372,12 @@ tally_status sync_complete(tally_sync *s, double rate, const double *summary,
 
     TALLY_TRY(device_state_set_aside(state, s->work.spans, idle));
     TALLY_TRY(exchange(s, rate, true, kind == TALLY_SYNC_SIGNS && !s->returns_signs));
+    const scaling c = scaling_of(s, all, kind, scale);
+
+    TALLY_TRY(store_results(s, all, c));
     TALLY_TRY(device_state_put_back(state, s->work.spans, idle));
-    TALLY_TRY(store_results(s, all, kind, scale));
+    if (c.has_moved)
+        TALLY_TRY(sync_passes_clear(&s->passes, &s->exchange, state, s->step));
     sync_passes_note(&s->passes, SYNC_PASS);
     return TALLY_OK;
 }

@@ -7,6 +7,8 @@
 
 #include "kernels/device/kernels.h"
 
+enum { PREFETCH_BYTES = 4096 };
+
 #ifndef KERNEL_ON_WARPS
 #    include "kernels/device/simd.h"
 #endif

@@ -32,7 +32,7 @@ INLINE void prefetch_at(const void *at, size_t distance, size_t bytes)
 /* A hardware prefetcher stops at the end of a page, and idles while a kernel works on a block in the cache. */
 INLINE void prefetch_ahead(const void *at, size_t bytes)
 {
-    prefetch_at(at, 4096, bytes);
+    prefetch_at(at, PREFETCH_BYTES, bytes);
 }
 
 INLINE uint32_t threads_sum(uint32_t x)

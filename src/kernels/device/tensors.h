@@ -95,6 +95,16 @@ INLINE overlap plain_block(const device_tensor *t, size_t first)
     return o;
 }
 
+/* For the first tensor of a list, if a word begins in it. */
+INLINE void prefetch_word(device_tensors list, size_t first)
+{
+    if (list.count == 0 || !list.at->values) return;
+    const size_t bytes = device_type_bytes(list.at->type);
+
+    prefetch_at(list.at->values, (first - list.at->span.first) * bytes + PREFETCH_BYTES,
+                WORD * bytes);
+}
+
 /* ---- reading ---- */
 
 INLINE void read_values(device_type type, overlap o, tally_real *own)

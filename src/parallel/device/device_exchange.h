@@ -50,6 +50,8 @@ typedef struct device_method {
     tally_status (*advance)(device_exchange *e);
     /* For a result that the kernel `store` cannot read. */
     tally_status (*store)(device_exchange *e, device_tensors tensors);
+    /* For a method that completes its state when it stores. */
+    tally_status (*discard)(device_exchange *e);
     /* Stores each part of the result while the next ones travel. */
     tally_status (*finish_into)(device_exchange *e, device_tensors tensors);
     void (*close)(device_exchange *e);
@@ -107,12 +109,17 @@ bool device_exchange_has_batch(const device_exchange *e);
 /* Starts the buckets that begin at or after a tensor, from which on all were added.  Local. */
 tally_status device_exchange_send(device_exchange *e, size_t first_tensor);
 
-/* All tensors were added.  Collective. */
+/* All tensors were added.  The state is complete once the result is stored or discarded.  Collective. */
 tally_status device_exchange_finish(device_exchange *e);
 
 /* Writes e->result, or with `has_result` false the value 1, to one tensor for each of the layout. */
 tally_status device_exchange_store(device_exchange *e, const device_tensor *tensors,
                                    bool has_result);
+
+static inline tally_status device_exchange_discard(device_exchange *e)
+{
+    return e->method->discard ? e->method->discard(e) : TALLY_OK;
+}
 
 /* finish and store, for tensors whose factors do not depend on the result.  It sets no e->result. */
 tally_status device_exchange_finish_into(device_exchange *e,

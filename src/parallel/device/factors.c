@@ -10,9 +10,6 @@
 /* The terms of Q from all bands take at most 1 / ROWS_PER_RANK of the matrices' memory. */
 enum { MIN_BAND = 128, ROWS_PER_RANK = 32 };
 
-/* So many values of M stay in the cache of a CPU's core until they are multiplied. */
-enum { CACHED_VALUES = 1 << 14 };
-
 /* ---- the layout ---- */
 
 /* A matrix that factors would not shorten is sent as it is. */
@@ -149,8 +146,8 @@ tally_status device_factors_multiply(device_factors *f, add_residual_arguments a
                  threads = tally_range_parts(a.span.count, 1);
     /* A team of threads needs more work than that between its barriers. */
     const size_t most = !device_is_host(d) ? a.span.count
-                        : threads > 1      ? 8 * threads * CACHED_VALUES
-                                           : CACHED_VALUES;
+                        : threads > 1      ? 8 * threads * LOW_RANK_CACHED
+                                           : LOW_RANK_CACHED;
 
     a.residual = f->residual;
     a.matrices = f->matrices;

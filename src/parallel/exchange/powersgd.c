@@ -190,8 +190,7 @@ static void orthogonalise(tally_real *p, size_t rows, size_t r)
     }
 }
 
-tally_status powersgd_finish(tally_exchange *x, device_factors *on,
-                             device_tensors results)
+tally_status powersgd_agree(tally_exchange *x, device_factors *on)
 {
     factors *f = x->inner;
     const part *parts = device_factors_list(on);
@@ -202,12 +201,16 @@ tally_status powersgd_finish(tally_exchange *x, device_factors *on,
         orthogonalise((tally_real *)on->p.here + m->p, m->rows, m->rank);
     TALLY_TRY(device_factors_project(on, q));
     if (f->q_length > 0) TALLY_TRY(tally_sum_run(&f->q_sum, q, f->q_length));
-    TALLY_TRY(device_factors_set_q(on, q));
-    return device_factors_expand(
-        on, (low_rank_arguments){.residual = on->residual,
-                                 .rate = (tally_real)f->rate,
-                                 .share = (tally_real)(1 / (double)x->comm->size),
-                                 .tensors = results});
+    return device_factors_set_q(on, q);
+}
+
+tally_status powersgd_finish(const tally_exchange *x, device_factors *on,
+                             low_rank_arguments a)
+{
+    a.residual = on->residual;
+    a.rate = (tally_real)((const factors *)x->inner)->rate;
+    a.share = (tally_real)(1 / (double)x->comm->size);
+    return device_factors_expand(on, a);
 }
 
 /* The residual stays as it is until the step has succeeded. */
@@ -235,7 +238,11 @@ static tally_status finish(tally_exchange *x, size_t, tally_view *agreed)
     factors *f = x->inner;
 
     *agreed = (tally_view){.values = f->host.matrices};
-    return powersgd_finish(x, &f->host, (device_tensors){&f->vector, 1});
+    TALLY_TRY(powersgd_agree(x, &f->host));
+    return powersgd_finish(x, &f->host,
+                           (low_rank_arguments){
+                               .tensors = {&f->vector, 1}
+    });
 }
 
 /* Values [from, to) of what stands for a matrix: its P, then its Q. */

@@ -14,13 +14,14 @@ const char *powersgd_warning(const tally_exchange *x);
 tally_status powersgd_open_factors(const tally_exchange *x, device_factors *on,
                                    device *d);
 
-/* A step with them: begin; take for each span of whole tensors, of which `a` has also the nonzeros; send; finish.
- * That updates the residual, and stores the approximation in `results` if there are any. */
+/* A step with them: begin; take for each span of whole tensors, of which `a` has also the nonzeros; send; agree;
+ * finish.  That updates the residual, and stores the approximation if `a` has tensors, with its mask. */
 tally_status powersgd_begin(tally_exchange *x, device_factors *on, uint64_t step);
 tally_status powersgd_take(const tally_exchange *x, device_factors *on,
                            add_residual_arguments a);
 tally_status powersgd_send(tally_exchange *x, device_factors *on);
-tally_status powersgd_finish(tally_exchange *x, device_factors *on,
-                             device_tensors results);
+tally_status powersgd_agree(tally_exchange *x, device_factors *on);
+tally_status powersgd_finish(const tally_exchange *x, device_factors *on,
+                             low_rank_arguments a);
 
 #endif

@@ -109,6 +109,14 @@ INLINE size_t group_member(const low_rank_matrix *m, size_t j, size_t k)
     return least(j + k, m->rank - 1);
 }
 
+/* Vector number v of the `left` values from x on, with zeros after these. */
+INLINE tally_lanes load_vector(const tally_real *x, size_t v, size_t left)
+{
+    return v * TALLY_LANES < left
+               ? tally_lanes_load(x + v * TALLY_LANES, left - v * TALLY_LANES)
+               : repeat(0);
+}
+
 /* ---- P <- M Q ---- */
 
 /* For the next ROW_SUMS of `left` columns, from `at` on.  A sum that begins with +0 is never -0, so a term of
@@ -140,8 +148,10 @@ INLINE void multiply_row_by_group(const low_rank_arguments *a, const low_rank_ma
     UNROLLED
     for (size_t k = 0; k < FACTOR_GROUP; k++)
         q[k] = a->q + m->q + group_member(m, j, k) * m->columns;
-    for (; at + ROW_SUMS <= m->columns; at += ROW_SUMS)
+    for (; at + ROW_SUMS <= m->columns; at += ROW_SUMS) {
+        prefetch_at(x + at, LOW_RANK_CACHED * sizeof *x, ROW_SUMS * sizeof *x);
         add_row_terms(x, q, at, ROW_SUMS, sums);
+    }
     add_row_terms(x, q, at, m->columns - at, sums);
     UNROLLED
     for (size_t k = 0; k < FACTOR_GROUP; k++) {
@@ -165,18 +175,41 @@ INLINE void multiply_row(const low_rank_arguments *a, const low_rank_matrix *m,
 
 /* ---- Q <- M^T P ---- */
 
-/* x: `count` values of a row. */
-INLINE void add_column_terms(const tally_real *x, size_t count,
+/* x: the first of `left` values of a row, which belong to the sums from `at` on. */
+INLINE void add_column_terms(const tally_real *x, size_t left,
                              const tally_real p[FACTOR_GROUP],
-                             tally_real sums[FACTOR_GROUP][OWN_VALUES])
+                             tally_real sums[FACTOR_GROUP][OWN_VALUES], size_t at)
 {
-    EACH_OWN (own, i, 0, count) {
-        const tally_real value = x[i];
+    UNROLLED
+    for (size_t v = 0; v < WORD_VECTORS; v++) {
+        const tally_lanes values = load_vector(x, v, left);
+        const size_t i = at + v * TALLY_LANES;
 
-        sums[0][own] += value * p[0];
-        sums[1][own] += value * p[1];
-        sums[2][own] += value * p[2];
-        sums[3][own] += value * p[3];
+        UNROLLED
+        for (size_t k = 0; k < FACTOR_GROUP; k++)
+            lanes_put(lanes_get(sums[k], i) + values * p[k], sums[k], i);
+    }
+}
+
+INLINE void add_tile_row(const low_rank_arguments *a, const low_rank_matrix *m,
+                         size_t row, tally_span columns, size_t j,
+                         tally_real sums[FACTOR_GROUP][OWN_VALUES])
+{
+    const tally_real *x = a->matrices + row_of(m, row).first + columns.first;
+    const size_t ahead = (m->columns > BLOCK ? 2 * m->columns : 2 * BLOCK) * sizeof *x;
+    tally_real p[FACTOR_GROUP];
+
+    UNROLLED
+    for (size_t k = 0; k < FACTOR_GROUP; k++)
+        p[k] = a->p[m->p + row * m->rank + group_member(m, j, k)];
+    WORDS_UNROLLED
+    for (size_t at = 0; at < BLOCK; at += WORD) {
+        if (at >= columns.count) break;
+        prefetch_at(x + at, ahead, WORD * sizeof *x);
+        if (at + WORD <= columns.count)
+            add_column_terms(x + at, WORD, p, sums, at);
+        else
+            add_column_terms(x + at, columns.count - at, p, sums, at);
     }
 }
 
@@ -185,23 +218,9 @@ INLINE void multiply_tile_by_group(const low_rank_arguments *a,
                                    tally_span columns, size_t j)
 {
     alignas(64) tally_real sums[FACTOR_GROUP][OWN_VALUES] = {};
-    const size_t row_bytes = m->columns * sizeof(tally_real);
 
-    for (size_t row = band * m->band; row < least((band + 1) * m->band, m->rows);
-         row++) {
-        const tally_real *x = a->matrices + row_of(m, row).first + columns.first;
-        tally_real p[FACTOR_GROUP];
-
-        UNROLLED
-        for (size_t k = 0; k < FACTOR_GROUP; k++)
-            p[k] = a->p[m->p + row * m->rank + group_member(m, j, k)];
-        prefetch_at(x, m->columns > BLOCK ? 2 * row_bytes : 4096,
-                    columns.count * sizeof *x);
-        if (columns.count == BLOCK)
-            add_column_terms(x, BLOCK, p, sums);
-        else
-            add_column_terms(x, columns.count, p, sums);
-    }
+    for (size_t row = band * m->band; row < least((band + 1) * m->band, m->rows); row++)
+        add_tile_row(a, m, row, columns, j, sums);
     UNROLLED
     for (size_t k = 0; k < FACTOR_GROUP; k++) {
         if (j + k >= m->rank) break;
@@ -241,40 +260,53 @@ INLINE void sum_block_of_bands(const low_rank_arguments *a, const low_rank_matri
 
 /* ---- A = P Q^T ---- */
 
-/* own <- `count` values of a row of A, from a column on. */
-INLINE void approximate(const low_rank_arguments *a, const low_rank_matrix *m,
-                        size_t row, size_t column, size_t count, tally_real *own)
+/* x <- the first of `left` values of a row of A, from a column on. */
+INLINE void approximate_word(const low_rank_arguments *a, const low_rank_matrix *m,
+                             size_t row, size_t column, size_t left,
+                             tally_lanes x[WORD_VECTORS])
 {
-    const tally_real *p = a->p + m->p + row * m->rank, *q = a->q + m->q + column;
-    const size_t n = m->columns;
-    size_t j = 0;
+    const tally_real *p = a->p + m->p + row * (m->rank ? m->rank : m->columns),
+                     *q = a->q + m->q + column;
 
-    EACH_OWN (k, i, 0, count)
-        own[k] = m->rank ? 0 : a->p[m->p + row * n + column + i];
-    for (; j + FACTOR_GROUP <= m->rank; j += FACTOR_GROUP, q += FACTOR_GROUP * n) {
-        const tally_real p0 = p[j], p1 = p[j + 1], p2 = p[j + 2], p3 = p[j + 3];
-
-        EACH_OWN (k, i, 0, count)
-            own[k] = own[k] + p0 * q[i] + p1 * q[n + i] + p2 * q[2 * n + i] +
-                     p3 * q[3 * n + i];
+    UNROLLED
+    for (size_t v = 0; v < WORD_VECTORS; v++)
+        x[v] = m->rank ? repeat(0) : load_vector(p + column, v, left);
+    for (size_t j = 0; j < m->rank; j++, q += m->columns) {
+        UNROLLED
+        for (size_t v = 0; v < WORD_VECTORS; v++)
+            x[v] += p[j] * load_vector(q, v, left);
     }
-    for (; j < m->rank; j++, q += n)
-        EACH_OWN (k, i, 0, count)
-            own[k] += p[j] * q[i];
 }
 
 INLINE void keep_residual(const low_rank_arguments *a, bool is_exact, size_t first,
-                          size_t count, const tally_real *approximation)
+                          size_t left, const tally_lanes approximation[WORD_VECTORS])
 {
-    OWN_BLOCK(rest);
+    prefetch_ahead(a->matrices + first, WORD * sizeof(tally_real));
+    UNROLLED
+    for (size_t v = 0; v < WORD_VECTORS; v++) {
+        const size_t at = v * TALLY_LANES;
+        const tally_lanes rest = a->rate * (load_vector(a->matrices + first, v, left) -
+                                            a->share * approximation[v]);
 
-    prefetch_ahead(a->matrices + first, count * sizeof *rest);
-    EACH_OWN (k, i, 0, count)
-        rest[k] =
-            is_exact ? 0
-                     : a->rate * (a->matrices[first + i] - a->share * approximation[k]);
-    EACH_OWN (k, i, 0, count)
-        a->residual[first + i] = rest[k];
+        if (at < left)
+            tally_lanes_store(is_exact ? repeat(0) : rest, a->residual + first + at,
+                              left - at);
+    }
+}
+
+/* own, from `at` on <- a word of A. */
+INLINE void expand_word(const low_rank_arguments *a, const low_rank_matrix *m,
+                        size_t row, size_t column, size_t left, tally_real *own,
+                        size_t at)
+{
+    tally_lanes x[WORD_VECTORS];
+
+    approximate_word(a, m, row, column, left, x);
+    if (a->residual)
+        keep_residual(a, m->rank == 0, row_of(m, row).first + column, left, x);
+    UNROLLED
+    for (size_t v = 0; v < WORD_VECTORS; v++)
+        lanes_put(x[v], own, at + v * TALLY_LANES);
 }
 
 /* A block of a row begins anywhere in a word. */
@@ -296,8 +328,16 @@ INLINE void expand_part(low_rank_arguments *a, const low_rank_matrix *m, size_t 
     const size_t first = row_of(m, row).first + column;
     OWN_BLOCK(own);
 
-    approximate(a, m, row, column, count, own);
-    if (a->residual) keep_residual(a, m->rank == 0, first, count, own);
+    skip_tensors(&a->tensors, first);
+    WORDS_UNROLLED
+    for (size_t at = 0; at < BLOCK; at += WORD) {
+        if (at >= count) break;
+        prefetch_word(a->tensors, first + at);
+        if (at + WORD <= count)
+            expand_word(a, m, row, column + at, WORD, own, at);
+        else
+            expand_word(a, m, row, column + at, count - at, own, at);
+    }
     if (a->mask) mask_anywhere(a->mask, first, count, own);
     write_block(&a->tensors, first, count, own);
 }

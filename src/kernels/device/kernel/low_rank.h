@@ -32,6 +32,9 @@ typedef enum low_rank_item {
 
 enum { LOW_RANK_TILE = 512 };
 
+/* A CPU's core takes add_residual and multiply_rows in turns, for so many values, which stay in its cache. */
+enum { LOW_RANK_CACHED = 1 << 14 };
+
 /* A matrix M with the factors P, of rows x rank, and Q, which is stored transposed: rank x columns.  With
  * rank 0, P is M itself, and the last row may be shorter. */
 typedef struct low_rank_matrix {
