@@ -15,6 +15,7 @@
 #include "comm/progress.h"
 #include "comm/tags.h"
 #include "comm/usage.h"
+#include "comm/watch_loans.h"
 
 #include <assert.h>
 #include <math.h>
@@ -337,6 +338,7 @@ void tally_comm_close(tally_comm *sub)
     void *options = sub->own_options;
     tally_comm under = {.progress = opened ? NULL : sub->progress};
 
+    watch_loans_forget(sub);
     comm_usage_release(sub);
     if (!opened) tally_progress_part(sub);
     free(sub->waited);

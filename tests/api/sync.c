@@ -91,6 +91,29 @@ Test(sync, sums_what_is_ready_in_any_order)
     expect_ok(tally_launch("self", check_sums, "allreduce"));
 }
 
+static tally_status use_split_after_close(tally_comm *c, void *)
+{
+    tally_comm *alone;
+    tally_sync *s;
+
+    TALLY_TRY(tally_sync_new(&s));
+    TALLY_TRY(tally_sync_add(s, "w", TALLY_WEIGHT, 1, &(size_t){1}));
+    TALLY_TRY(tally_sync_open(s, c));
+    TALLY_TRY(tally_comm_split(c, 0, c->rank, &alone));
+    cr_expect(alone->watch != NULL);
+    tally_sync_close(s);
+    cr_assert(alone->watch == NULL);
+    const tally_status status = check_sums(alone, "allreduce");
+
+    tally_comm_close(alone);
+    return status;
+}
+
+Test(sync, a_split_communicator_outlives_the_exchange_of_its_parent)
+{
+    expect_ok(tally_launch("sim:ranks=3", use_split_after_close, NULL));
+}
+
 /* Tensor 2 is absent, and rank 0 sends what is not finite with weight 0. */
 static tally_status reduce_in_place(tally_sync *s, int rank, tally_real **tensors)
 {
