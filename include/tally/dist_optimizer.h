@@ -162,14 +162,14 @@ TALLY_API tally_status tally_dist_optimizer_step(tally_dist_optimizer *o, double
 
 /* After open: whether the next function accepts the method.  That holds for a parameter server, and for the rounds
  * of DiLoCo and SparseLoCo with the optimizer sgd: in general for mix outer or streaming without a delay, fragments or
- * groups, with the outer optimizer sgd or nesterov and no weight decay.  Local. */
+ * groups, with the outer optimizer sgd or nesterov and no weight decay, and with most exchanges.  Local. */
 TALLY_API bool tally_dist_optimizer_takes_cuda(const tally_dist_optimizer *o);
 
 /* The same step for g and w in the memory of one NVIDIA GPU.  The stream, and the failures of CUDA, are as for
  * tally_sync_reduce_cuda; TALLY_UNSUPPORTED is also returned for another method.
  *
  * The state moves to the GPU, which encodes and decodes the messages.  The results have the same bits as with host
- * memory, so ranks may use either, and may change between steps.  All other calls take host memory. */
+ * memory, so ranks may use either, and may change between steps.  Open, merge and finish take host memory. */
 TALLY_API tally_status tally_dist_optimizer_step_cuda(tally_dist_optimizer *o,
                                                       double lr, const tally_real *g,
                                                       tally_real *w, void *stream);
@@ -194,6 +194,10 @@ TALLY_API tally_status tally_dist_optimizer_merge(tally_dist_optimizer *o,
  * and unsent updates.  Returns TALLY_UNSUPPORTED without averaged rounds.  Local. */
 TALLY_API tally_status tally_dist_optimizer_common(const tally_dist_optimizer *o,
                                                    tally_real *w);
+
+/* The same for w in the memory of a GPU. */
+TALLY_API tally_status tally_dist_optimizer_common_cuda(tally_dist_optimizer *o,
+                                                        tally_real *w, void *stream);
 
 /* Completes the current round, or serves until all ranks have arrived here.  w: in, as for
  * step; out, the final weights, identical on all ranks.  No step may follow.

@@ -23,7 +23,7 @@ from torch.nn.parallel import DistributedDataParallel as DDP
 
 import tally.torch
 from tally._comm import default
-from tally.torch import _cuda, _earlier, _segment
+from tally.torch import _cuda, _earlier, _flat, _segment
 from tally.torch._gradients import Gradients
 from tally.torch._runner._strategy import Strategy
 from tally.torch._runner._two_levels import TwoLevels
@@ -37,11 +37,11 @@ gc.freeze()
 
 
 class Gpu:
-    is_on = False
+    is_on, has_room = False, True
     stream = types.SimpleNamespace(cuda_stream=0, synchronize=lambda: None)
 
 
-_cuda.is_gpu, _cuda.current_stream = lambda _: Gpu.is_on, lambda _: Gpu.stream
+_cuda.is_gpu, _cuda.has_room, _cuda.current_stream = lambda _: Gpu.is_on, lambda *_: Gpu.has_room, lambda _: Gpu.stream
 _segment._MIN_GPU_SEND = 2000  # values; some tensors of these models are smaller, and some larger
 
 # Whether this rank uses the GPU in a step.
@@ -188,6 +188,7 @@ def test_each_rank_of_a_group_exchanges_its_part():
     expect_weights_of_the_host(runner_with_ddp, narrow, passes=2)
     expect_weights_of_the_host(runner_with_ddp, with_table)
     expect_weights_of_the_host(runner_with_fsdp)
+    expect_weights_of_the_host(runner_with_ddp, options=ROUNDS[0])
 
 
 def test_the_hook_and_the_wrappers_give_the_weights_of_the_host():
@@ -195,10 +196,74 @@ def test_the_hook_and_the_wrappers_give_the_weights_of_the_host():
         expect_all_models(interface)
 
 
-def test_methods_without_kernels_give_the_weights_of_the_host():
-    for options in {"strategy": "allreduce"}, {"strategy": "powersgd"}, {"compression": "topk:k=0.1"}:
+EIGHT_BITS = "qsgd:levels=127,norm=inf"
+
+
+def test_the_other_exchanges_give_the_weights_of_the_host():
+    compressors = ({"compression": spec} for spec in (EIGHT_BITS, "topk:k=0.1", "ternary"))
+    for options in {"strategy": "allreduce"}, {"strategy": "powersgd"}, *compressors:
         for interface in runner_with_ddp, overlapping_wrapper:
             expect_weights_of_the_host(interface, options=options)
+    expect_weights_of_the_host(runner_with_ddp, narrow, {"strategy": "allreduce"})
+    expect_weights_of_the_host(runner_with_ddp, with_table, {"strategy": "powersgd"}, passes=2)
+
+
+ROUNDS = {"strategy": "sparseloco", "mix.every": 3}, {"strategy": "diloco", "mix.every": 2, "compression": "bf16"}
+
+
+def test_rounds_give_the_weights_of_the_host():
+    for options in ROUNDS:
+        for interface in runner_with_ddp, optimizer_wrapper:
+            for model in Dense, narrow, Convolutional:
+                expect_weights_of_the_host(interface, model, options)
+
+
+def train_with_resume(interface, first, second):
+    """A round is in flight at the checkpoint."""
+    train(parts := create(interface, options=ROUNDS[0]), first, range(4))
+    states = copy.deepcopy([part.state_dict() for part in parts])
+    for part, state in zip(parts := create(interface, options=ROUNDS[0]), states):
+        part.load_state_dict(state)
+    return train(parts, second, range(4, 10))
+
+
+def test_rounds_resume_on_the_other_device():
+    for interface in runner_with_ddp, optimizer_wrapper:
+        expected = train_with_resume(interface, on_host, on_host)
+        for first, second in (PLACES["GPU"], on_host), (on_host, PLACES["GPU"]):
+            assert torch.equal(train_with_resume(interface, first, second), expected), interface.__name__
+
+
+def test_a_server_gives_the_weights_of_the_host():
+    """Two ranks would push in an order that varies, so each has a server of its own."""
+    alone = default().split(RANK)
+    for options in {}, {"compression": EIGHT_BITS}, {"compression": "topk:k=0.1", "consistency": "async"}:
+        for model in Dense, narrow, Convolutional:
+            expect_weights_of_the_host(optimizer_wrapper, model, {"strategy": "async", "comm": alone, **options}, ["GPU"])
+    create(optimizer_wrapper)
+    alone.close()
+
+
+def test_weights_that_do_not_fit_stay_on_the_host():
+    before = counts()
+    with mock.patch.object(Gpu, "has_room", False):
+        assert train(create(optimizer_wrapper, options=ROUNDS[0]), PLACES["GPU"]).isfinite().all()
+    assert counts() == before
+
+
+def test_a_step_with_weights_copies_only_its_messages():
+    """SparseLoCo sends 0.019 bytes per weight, and receives as many.  PyTorch itself copies none of the weights."""
+    cases = [(runner_with_ddp, ROUNDS[0], 2 * 0.019 / 3), (runner_with_ddp, ROUNDS[1], 4 / 2),
+             (optimizer_wrapper, {"strategy": "async"}, 8), (optimizer_wrapper, {"strategy": "async", "compression": EIGHT_BITS}, 2)]
+    for interface, options, messages in cases:
+        parts = create(interface, lambda: Dense(512), options)
+        train(parts, PLACES["GPU"], range(6))
+        before, _ = counts()
+        with mock.patch.object(_flat._Trainer, "writable_weights", side_effect=AssertionError(options)):
+            weights = train(parts, PLACES["GPU"], range(6, 12))
+        copied = (counts()[0] - before) / 6 / len(weights)
+        assert 0.5 * messages <= copied <= 1.2 * messages, f"{options} copies {copied} bytes per weight"
+    create(optimizer_wrapper)
 
 
 def test_a_gpu_rank_that_holds_back_small_gradients_joins_a_sum_in_shared_memory():

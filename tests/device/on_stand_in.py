@@ -12,7 +12,7 @@ from tally.torch import _cuda
 torch.cuda.is_available()  # PyTorch must have looked for a driver before this one is loaded
 driver = ctypes.CDLL(os.path.join(os.environ["STAND_IN"], "libcuda.so.1"))
 stream, counts = types.SimpleNamespace(cuda_stream=0, synchronize=lambda: None), (ctypes.c_uint64 * 3)()
-_cuda.is_gpu, _cuda.current_stream = lambda _: True, lambda _: stream
+_cuda.is_gpu, _cuda.has_room, _cuda.current_stream = lambda _: True, lambda *_: True, lambda _: stream
 try:
     runpy.run_module("tally.torch", run_name="__main__")
 finally:

@@ -150,6 +150,13 @@ static tally_status step_on_mock(program *p, bool has_gradient,
         p->device, device_copy(p->device, DEVICE_DOWNLOAD, p->w, p->there, bytes));
 }
 
+static tally_status read_common_on_mock(program *p)
+{
+    TALLY_TRY(tally_dist_optimizer_common_cuda(p->optimizer, p->there, NULL));
+    return device_finish(p->device, device_copy(p->device, DEVICE_DOWNLOAD, p->g,
+                                                p->there, p->length * sizeof *p->g));
+}
+
 /* ---- equal bits ---- */
 
 typedef enum placement {
@@ -224,7 +231,8 @@ static tally_status take_step(program *p, history *h, int step)
                                             has_gradient ? p->g : NULL, p->w));
     record_bits(p, h, p->w, p->length * sizeof *p->w);
     if (has_server(p)) return TALLY_OK;
-    TALLY_TRY(tally_dist_optimizer_common(p->optimizer, p->g));
+    TALLY_TRY(p->device && step % 2 ? read_common_on_mock(p)
+                                    : tally_dist_optimizer_common(p->optimizer, p->g));
     record_bits(p, h, p->g, p->length * sizeof *p->g);
     return step == MERGE_STEP ? tally_dist_optimizer_merge(p->optimizer, p->w)
                               : TALLY_OK;

@@ -102,6 +102,10 @@ tally_status dist_open_zeros(tally_dist_optimizer *o);
 /* Makes o take its steps for a GPU on that device, which it then owns.  Before the first of them. */
 tally_status dist_use_device(tally_dist_optimizer *o, device *d);
 
+/* These enclose a call that has w on a GPU.  The second follows also a failure, and returns the status of both. */
+tally_status dist_gpu_enter(tally_dist_optimizer *o, const tally_real *w, void *stream);
+tally_status dist_gpu_leave(tally_dist_optimizer *o, tally_status status);
+
 /* For o->g and o->lr. */
 tally_status dist_step_on_gpu(tally_dist_optimizer *o, tally_real *w, void *stream);
 

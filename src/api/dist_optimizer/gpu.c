@@ -51,6 +51,24 @@ static tally_status check_vector(device *d, const tally_real *v)
     return v ? d->ops->check_address(d, v) : TALLY_OK;
 }
 
+tally_status dist_gpu_enter(tally_dist_optimizer *o, const tally_real *w, void *stream)
+{
+    if (!w)
+        return TALLY_FAIL(OPTION, "a call for a GPU needs the weights, but w is NULL");
+    TALLY_TRY(find_device(o, w, stream));
+    return check_vector(o->gpu.device, w);
+}
+
+tally_status dist_gpu_leave(tally_dist_optimizer *o, tally_status status)
+{
+    if (!o->gpu.device) return status;
+    const tally_status waited = device_finish(o->gpu.device, status);
+
+    if (!status) o->gpu.failure = waited;
+    o->gpu.device->stream = NULL; /* the program may destroy it */
+    return waited;
+}
+
 static tally_status place(tally_dist_optimizer *o)
 {
     dist_gpu *gpu = &o->gpu;
@@ -70,25 +88,18 @@ tally_status dist_step_on_gpu(tally_dist_optimizer *o, tally_real *w, void *stre
 {
     dist_gpu *gpu = &o->gpu;
 
-    if (!w)
-        return TALLY_FAIL(OPTION, "a step on a GPU needs the weights, but w is NULL");
     if (!tally_dist_optimizer_takes_cuda(o))
         return TALLY_FAIL(
             UNSUPPORTED,
             "this method has no kernels for a GPU: pass its weights in host memory to tally_dist_optimizer_step");
-    TALLY_TRY(find_device(o, w, stream));
-    tally_status status = check_vector(gpu->device, w);
+    tally_status status = dist_gpu_enter(o, w, stream);
 
     if (!status) status = check_vector(gpu->device, o->g);
     if (!status) status = gpu->failure = place(o);
     gpu->w = w;
     if (!status) status = o->driver->step_on_gpu(o, w);
     gpu->w = NULL;
-    const tally_status waited = device_finish(gpu->device, status);
-
-    if (!status) gpu->failure = waited;
-    gpu->device->stream = NULL; /* the program may destroy it */
-    return waited;
+    return dist_gpu_leave(o, status);
 }
 
 tally_status dist_gpu_inspect(tally_dist_optimizer *o, const tally_real *x,

@@ -9,7 +9,6 @@
 #include "run/health/replicas.h"
 #include "train/common/learner/learner.h"
 #include "train/other/local/mix.h"
-#include "train/other/local/rounds.h"
 #include "train/synchronous/report.h"
 
 #include <inttypes.h>
@@ -185,24 +184,46 @@ bool tally_dist_optimizer_is_local(const tally_dist_optimizer *o)
            !run->mix.ops->meets(&run->mix, run->step + 1);
 }
 
-tally_status tally_dist_optimizer_common(const tally_dist_optimizer *o, tally_real *w)
+static tally_status find_common(const tally_dist_optimizer *o, const tally_real **w,
+                                bool *is_on_gpu)
 {
-    const tally_real *shared =
-        o->driver == &dist_synchronous ? tally_mix_shared_weights(&o->run.mix) : NULL;
+    const device_rounds *rounds = &o->gpu.rounds;
 
-    if (!shared)
+    *w = o->driver == &dist_synchronous ? tally_mix_shared_weights(&o->run.mix) : NULL;
+    if (!*w)
         return TALLY_FAIL(
             UNSUPPORTED,
             "only the rounds of mix outer or streaming have common weights");
-    TALLY_TRY(dist_gpu_check(o));
-    const mix_rounds *r = o->run.mix.inner;
-    const bool is_on_gpu = o->gpu.rounds.mix && r->on_device;
+    *is_on_gpu = device_rounds_are_placed(rounds);
+    if (*is_on_gpu) *w = device_rounds_vector(rounds, *w);
+    return dist_gpu_check(o);
+}
+
+tally_status tally_dist_optimizer_common(const tally_dist_optimizer *o, tally_real *w)
+{
+    const tally_real *common;
+    bool is_on_gpu = false;
+
+    TALLY_TRY(find_common(o, &common, &is_on_gpu));
     device *d = is_on_gpu ? o->gpu.device : &device_host;
 
     return device_finish(
-        d, device_copy(d, DEVICE_DOWNLOAD, w,
-                       is_on_gpu ? device_rounds_vector(r->on_device, shared) : shared,
-                       dist_vector_bytes(o)));
+        d, device_copy(d, DEVICE_DOWNLOAD, w, common, dist_vector_bytes(o)));
+}
+
+tally_status tally_dist_optimizer_common_cuda(tally_dist_optimizer *o, tally_real *w,
+                                              void *stream)
+{
+    const tally_real *common;
+    bool is_on_gpu = false;
+
+    TALLY_TRY(find_common(o, &common, &is_on_gpu));
+    tally_status status = dist_gpu_enter(o, w, stream);
+
+    if (!status)
+        status = device_copy(o->gpu.device, is_on_gpu ? DEVICE_WITHIN : DEVICE_UPLOAD,
+                             w, common, dist_vector_bytes(o));
+    return dist_gpu_leave(o, status);
 }
 
 static tally_status check_step_counts(tally_dist_optimizer *o)

@@ -135,6 +135,7 @@ _FALLIBLE: dict[str, tuple[type, ...]] = {
     "tally_dist_optimizer_step_cuda": (_POINTER, ctypes.c_double, _POINTER, _POINTER, _POINTER),
     "tally_dist_optimizer_merge": (_POINTER, _POINTER),
     "tally_dist_optimizer_common": (_POINTER, _POINTER),
+    "tally_dist_optimizer_common_cuda": (_POINTER, _POINTER, _POINTER),
     "tally_dist_optimizer_finish": (_POINTER, _POINTER),
     "tally_dist_optimizer_save": (_POINTER, _OUT, ctypes.POINTER(_SIZE)),
     "tally_dist_optimizer_restore": (_POINTER, _POINTER, _SIZE),

@@ -62,8 +62,12 @@ def common_device(tensors: Iterable[torch.Tensor]) -> torch.device | None:
     return devices.pop() if len(devices) == 1 else None
 
 
+def _address_and_stream(tensor: torch.Tensor) -> tuple[int, int]:
+    return tensor.data_ptr(), int(_cuda.current_stream(tensor.device).cuda_stream)
+
+
 class _Trainer(FlatOptimizer):
-    """Its steps may take the weights in a GPU's memory.  All other calls take those on the host.
+    """Its steps may take the weights in a GPU's memory.  A merge and the end take those on the host.
 
     Attributes:
         on_gpu: The weights there, or ``None``.
@@ -89,7 +93,15 @@ class _Trainer(FlatOptimizer):
         """Updates ``on_gpu``."""
         assert self.on_gpu is not None
         self._call_step(LIBRARY.tally_dist_optimizer_step_cuda, lr, None if gradient is None else gradient.data_ptr(),
-                        self.on_gpu.data_ptr(), int(_cuda.current_stream(self.on_gpu.device).cuda_stream))
+                        *_address_and_stream(self.on_gpu))
+
+    def common_tensor(self) -> torch.Tensor:
+        """Returns :meth:`common` in the memory that has the weights."""
+        if self.on_gpu is None:
+            return torch.from_numpy(self.common())
+        common = torch.empty_like(self.on_gpu)
+        LIBRARY.tally_dist_optimizer_common_cuda(self.handle, *_address_and_stream(common))
+        return common
 
 
 class FlatWeights:
@@ -182,9 +194,9 @@ class FlatWeights:
         self._copy_from_host()
 
     def common(self) -> Sequence[torch.Tensor]:
-        """Returns the parts of the weights that all ranks have in common since the last round, in host memory."""
+        """Returns the parts of the weights that all ranks have in common since the last round."""
         assert self.trainer
-        return torch.from_numpy(self.trainer.common()).split(self._sizes)
+        return self.trainer.common_tensor().split(self._sizes)
 
     def finish(self, keeps_state: bool) -> None:
         """Gives all ranks the final ``weights``, and closes the trainer.  Collective."""

@@ -181,6 +181,23 @@ def use_side_stream(device: torch.device) -> Any:
     return _side_stream(device)
 
 
+def offload(tensor: torch.Tensor) -> Callable[[], torch.Tensor]:
+    """Returns a function that gives ``tensor`` in host memory.  A GPU copies it beside the program's kernels."""
+    if not tensor.is_cuda:
+        return functools.partial(to_host, tensor)
+    host, stream = to_host(tensor, read=False), _side_stream(tensor.device)
+    stream.wait_stream(current_stream(tensor.device))
+    with on_stream(stream):
+        event = start_copy(tensor, host)
+    tensor.record_stream(stream)
+
+    def wait() -> torch.Tensor:
+        event.synchronize()
+        return host
+
+    return wait
+
+
 def mark_written(tensor: torch.Tensor, writer: torch.device | None = None) -> Callable[[], Any]:
     """Returns a function after which any thread may read ``tensor``, on its own current stream.
 

@@ -124,12 +124,17 @@ void device_rounds_close(device_rounds *on)
     *on = (device_rounds){0};
 }
 
+bool device_rounds_are_placed(const device_rounds *on)
+{
+    return on->mix && rounds_of(on)->on_device;
+}
+
 /* sgd and nesterov propose the update as it is. */
 static tally_status move(device_rounds *on, bool places)
 {
     mix_rounds *r = rounds_of(on);
 
-    if (places == (r->on_device != NULL)) return TALLY_OK;
+    if (places == device_rounds_are_placed(on)) return TALLY_OK;
     TALLY_TRY(on->mix->ops->pause(on->mix));
     for (size_t k = 0; k < on->vector_count; k++) {
         tally_real *here = on->vectors[k].here, *there = on->vectors[k].there;

@@ -43,6 +43,8 @@ void device_rounds_close(device_rounds *on);
 tally_status device_rounds_place(device_rounds *on);
 tally_status device_rounds_fetch(device_rounds *on);
 
+bool device_rounds_are_placed(const device_rounds *on);
+
 /* ---- for rounds.h, while they are placed ---- */
 
 /* The device's copy of a vector of the mix or of its exchange; NULL for NULL. */

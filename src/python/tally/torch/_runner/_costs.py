@@ -21,7 +21,7 @@ from torch import Tensor
 from tally._comm import Comm
 from tally._library import TallyError
 from tally.torch import _cuda, _staging
-from tally.torch._flat import FlatWeights
+from tally.torch._flat import FlatWeights, common_device
 from tally.torch._method import REAL_DTYPE
 from tally.torch._runner._merge_reports import say
 from tally.torch._runner._strategy import Strategy
@@ -55,8 +55,7 @@ class Costs:
 
     def __init__(self, tensors: Sequence[Tensor], alone: Comm) -> None:
         self._alone = alone
-        devices = {tensor.device for tensor in tensors}
-        self._device = devices.pop() if len(devices) == 1 else torch.device("cpu")  # as a segment stages them
+        self._device = common_device(tensors) or torch.device("cpu")  # as a segment stages them
         self._is_gpu = _cuda.is_gpu(self._device)
         sample = sample_shapes([tensor.shape for tensor in tensors], _GPU_VALUES if self._is_gpu else _HOST_VALUES)
         self._shapes = {str(i): shape for i, shape in enumerate(sample)}

@@ -93,21 +93,11 @@ class Groups:
         self._is_one_host = len({hosts[rank] for rank in self.members[self.index]}) == 1
         inside = comm.split(self.index)
         self._store = _store.connect(self.position == 0, self._is_one_host, inside.broadcast_object)
-        self._pairs = self._pair_with_first(inside)
         inside.close()
         self.peer_comm = comm.split(self.position)
         self._generation = 0  # of the default process group
         self._timeout, self._options = dist.default_pg_timeout, None
         self._process_groups: tuple[Any, Any] | None = None
-
-    def _pair_with_first(self, inside: Comm) -> dict[int, Comm]:
-        """Returns for each position a communicator of that rank and the group's first, if this rank is one of them."""
-        pairs = {}
-        for position in range(1, self.size):
-            pairs[position] = inside.split(int(self.position in (0, position)))
-            if self.position not in (0, position):
-                pairs.pop(position).close()
-        return pairs
 
     # ---- process groups ----
 
@@ -167,10 +157,6 @@ class Groups:
         for owner in sorted({owner for owner in owners if owner is not None}) if self.size > 1 else ():
             private("broadcast_coalesced")(self.inside, [t for t, own in zip(tensors, owners) if own == owner],
                                            _BROADCAST_BYTES, owner)
-
-    def send_to_first(self, values: np.ndarray, position: int) -> None:
-        """Gives the group's first rank the values of the one at that position.  Only these two call it."""
-        self._pairs[position].broadcast(values, 1)
 
     def copy_from_first_group(self, tensors: Sequence[torch.Tensor], owners: Sequence[int | None]) -> None:
         """Gives all groups the values of the first.  Of a tensor that they have already, only a hash is sent."""

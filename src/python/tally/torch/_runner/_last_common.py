@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 
 import torch
 
@@ -10,6 +10,7 @@ from tally.torch._method import REAL_DTYPE
 from tally.torch._rounds._weights import local_values
 from tally.torch._runner._groups import Groups
 from tally.torch._runner._replicas import Replica
+from tally.torch._staging import offload
 
 Values = Mapping[Replica, torch.Tensor]
 
@@ -18,32 +19,40 @@ def _model_values(replica: Replica) -> torch.Tensor:
     return local_values(replica.parameter).data
 
 
+def _new_values(replica: Replica, exchanged: Values) -> torch.Tensor:
+    """Returns the common values on the parameter's device, or room for them."""
+    values = replica.values
+    if replica in exchanged:
+        return exchanged[replica].to(values.device)
+    return torch.empty(values.shape, dtype=REAL_DTYPE, device=values.device)
+
+
 class LastCommon:
-    """Each rank's trainer has the common values of what it exchanges.  A group's first rank also keeps those of the others."""
+    """Each rank's trainer has the common values of what it exchanges.  A group's first rank also keeps those of the others.
+
+    It has them in host memory.  From a GPU they are copied there during the next steps.
+    """
 
     def __init__(self) -> None:
-        self._received: dict[Replica, torch.Tensor] = {}
+        self._received: dict[Replica, Callable[[], torch.Tensor]] = {}
         self._lent: dict[Replica, tuple[torch.Tensor, torch.Tensor]] = {}  # the common and the own values
 
     def collect(self, replicas: Sequence[Replica], exchanged: Values, groups: Groups) -> None:
         """Follows a round.  ``exchanged`` is needed only on the other ranks.  Collective over the group."""
-        self._lent = {}
-        for replica in replicas:
-            if not replica.owner or groups.position not in (0, replica.owner) or not replica.values.numel():
-                continue
-            if groups.position == 0 and replica not in self._received:
-                self._received[replica] = torch.empty(replica.values.shape, dtype=REAL_DTYPE, device="cpu")
-            values = exchanged[replica] if groups.position else self._received[replica]
-            groups.send_to_first(values.numpy(), replica.owner)
+        self._lent, self._received = {}, {}
+        shared = {replica: _new_values(replica, exchanged) for replica in replicas if replica.owner and replica.values.numel()}
+        groups.share(list(shared.values()), [replica.owner for replica in shared])
+        if groups.position == 0:
+            self._received = {replica: offload(values) for replica, values in shared.items()}
 
     def lend(self, replicas: Sequence[Replica], exchanged: Values) -> bool:
         """Puts them into the model, and returns whether this rank has them all."""
-        common = {**self._received, **exchanged}
+        common = {**{replica: values() for replica, values in self._received.items()}, **exchanged}
         if any(replica not in common for replica in replicas if replica.values.numel()):
             return False
         for replica, values in common.items():
             in_model = _model_values(replica)
-            self._lent[replica] = values.to(in_model.dtype), in_model.to("cpu", copy=True)
+            self._lent[replica] = values.to("cpu", in_model.dtype), in_model.to("cpu", copy=True)
             in_model.copy_(values)
         return True
 
