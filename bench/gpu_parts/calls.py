@@ -8,8 +8,7 @@ import torch
 import tally
 from tally._library import LIBRARY
 
-METHODS = {"vote": {"strategy": "vote", "exchange__levels": 1}, "sign:block=64": {"compression": "sign:block=64"},
-           "sign:block=24": {"compression": "sign:block=24"}}
+STRATEGIES = {"vote": {"strategy": "vote", "exchange__levels": 1}, "powersgd": {"strategy": "powersgd"}}
 TYPES = {torch.float32: 0, torch.bfloat16: 2, torch.float16: 3}  # tally_sync_type
 MEAN, SCALED_SIGNS = 0, 2  # tally_sync_result
 RATE = ctypes.c_double(0)
@@ -19,7 +18,7 @@ class Sync:
     """An exchange of fixed tensors, which each step overwrites."""
 
     def __init__(self, method, tensors):
-        options: Any = METHODS.get(method, {"compression": method})
+        options: Any = STRATEGIES.get(method, {"compression": method})
         self.exchange = tally.Exchange({f"t{i}": tuple(t.shape) for i, t in enumerate(tensors)}, **options)
         self.comm, self.count, self.is_cuda = self.exchange.comm, len(tensors), tensors[0].is_cuda
         self.kind = SCALED_SIGNS if method == "vote" else MEAN

@@ -1,20 +1,29 @@
 """conformance.py equal|large: the library's results for GPU tensors.
 
 equal   Two ranks take the same steps with host and with GPU tensors.  Results, the memory between the tensors and
-        saved states must have equal bits.  Without a GPU, host tensors at other addresses replace the GPU's.
+        saved states must have equal bits, and so must the weights of rounds and of a server.
+        Without a GPU, host tensors at other addresses replace the GPU's.
 large   One rank exchanges a tensor of more than 2^31 values, whose signs must come back.
 """
+import functools
+import itertools
 import math
 import sys
 
 import torch
 
 import tally
-from calls import METHODS, TYPES, Sync
+from calls import TYPES, Sync
 from models import CUDA, DEVICE, report
+from tally.torch._flat import FlatWeights
 
 SHAPES = [(1,), (63,), (65,), (7, 9), (257, 24), (4099,), (3, 5, 7, 11), (300_007,), (64, 64), (31,)]
 STEPS = "normal", "normal", "zeros", "subnormal", "normal", "spike", "nan", "normal", "inf", "unused", "normal"
+EIGHT_BITS = "qsgd:levels=127,norm=inf"
+WITHOUT_FEEDBACK = "fp32", "bf16", EIGHT_BITS  # these leave an overflow to the caller
+METHODS = "vote", "sign:block=64", "sign:block=24", "powersgd", "topk:k=0.01", "chunk_topk", *WITHOUT_FEEDBACK
+TRAINERS = ["strategy=sparseloco", "strategy=diloco mix.every=2", "strategy=diloco mix.every=2 compression=bf16",
+            "strategy=async", f"strategy=async compression={EIGHT_BITS}", "strategy=async compression=topk:k=0.01"]
 LARGE = 2**31 + 4099
 
 
@@ -51,6 +60,8 @@ def differences(method, dtype, device):
     host, other = Sync(method, views(wanted)), Sync(method, views(got))
     bits = torch.int32 if dtype == torch.float32 else torch.int16
     for step, kind in enumerate(STEPS):
+        if kind in ("nan", "inf") and method in WITHOUT_FEEDBACK:
+            continue
         values = gradient(kind, length, dtype, generator)
         wanted.copy_(values)
         host.reduce()
@@ -66,16 +77,45 @@ def differences(method, dtype, device):
     host.exchange.close()
 
 
+def trained(trainer, comm, device):
+    """Returns the weights after some steps, and whether these took them on a GPU."""
+    options = {"optimizer": "sgd", **dict(pair.split("=", 1) for pair in trainer.split())}
+    flat = FlatWeights({str(i): shape for i, shape in enumerate(SHAPES)}, comm, options, torch.device(device))
+    generator = torch.Generator().manual_seed(tally.rank())
+    flat.open()
+    for _ in STEPS:
+        flat.step(0.25, flat.gradient.copy_(torch.randn(len(flat.weights), generator=generator)))
+    weights = flat.weights.to("cpu", copy=True)
+    flat.finish(keeps_state=False)
+    return torch.cat([weights, flat.weights.cpu()]), flat.weights.is_cuda
+
+
+def trainer_differences(trainer, device, alone):
+    """Two ranks would push in an order that varies, so each has a server of its own."""
+    comm = alone if "async" in trainer else tally._comm.default()
+    (wanted, _), (got, is_cuda) = trained(trainer, comm, "cpu"), trained(trainer, comm, device)
+    if is_cuda != (torch.device(device).type == "cuda"):
+        yield "the weights have stayed on the host"
+    if count := int((got.view(torch.int32) != wanted.view(torch.int32)).sum()):
+        yield f"{count} weights differ"
+
+
+def check(name, is_mixed, find):
+    found = list(find("cpu" if is_mixed and tally.rank() else DEVICE))
+    found += tally._comm.default().broadcast_object(found, 1)
+    if tally.rank() == 0:
+        where = "one GPU rank and one host rank" if is_mixed else "GPU" if CUDA else "host, at another address"
+        report(check=f"{name}, {where}", ok=not found, said=found[0] if found else "equal bits")
+
+
 def equal():
-    cases = [(method, dtype, False) for method in METHODS for dtype in TYPES]
-    cases += [(method, torch.float32, True) for method in METHODS if CUDA]
-    for method, dtype, is_mixed in cases:
-        found = list(differences(method, dtype, "cpu" if is_mixed and tally.rank() else DEVICE))
-        found += tally._comm.default().broadcast_object(found, 1)
-        if tally.rank() == 0:
-            where = "one GPU rank and one host rank" if is_mixed else "GPU" if CUDA else "host, at another alignment"
-            report(check=f"{method}, {str(dtype).removeprefix('torch.')}, {where}", ok=not found,
-                   said=found[0] if found else f"equal bits in {len(STEPS)} steps")
+    alone = tally._comm.default().split(tally.rank())
+    for is_mixed in (False, True) if CUDA else (False,):
+        for method, dtype in itertools.product(METHODS, [torch.float32] if is_mixed else TYPES):
+            check(f"{method}, {str(dtype).removeprefix('torch.')}", is_mixed, functools.partial(differences, method, dtype))
+        for trainer in TRAINERS:
+            check(trainer, is_mixed, functools.partial(trainer_differences, trainer, alone=alone))
+    alone.close()
 
 
 def large(count=LARGE):
