@@ -44,9 +44,9 @@ static bool suits(const device_exchange *e)
         return false;
     const gather_state *o = state_of(e);
 
-    return device_messages_support(&o->codec) &&
-           (o->form == ALL ||
-            (device_messages_support(&o->back) && !(e->overlaps && o->owner)));
+    return device_messages_support(&o->codec, o->error) &&
+           (o->form == ALL || (device_messages_support(&o->back, o->owner) &&
+                               !(e->overlaps && o->owner)));
 }
 
 /* ---- where the messages lie ---- */

@@ -23,9 +23,11 @@ static bool find_coder(device_messages *m)
     return m->coder;
 }
 
-bool device_messages_support(const tally_codec *codec)
+bool device_messages_support(const tally_codec *codec, bool has_residual)
 {
-    return find_coder(&(device_messages){.plan.codec = codec});
+    device_messages m = {.plan.codec = codec};
+
+    return find_coder(&m) && !(has_residual && m.coder == &device_coder_floats);
 }
 
 bool device_messages_are_halves(const tally_codec *codec, device_type *type)

@@ -47,7 +47,8 @@ typedef struct device_messages {
     unsigned char *joined;
 } device_messages;
 
-bool device_messages_support(const tally_codec *codec);
+/* A residual that is not finite must show in the messages, which plain floats do not check. */
+bool device_messages_support(const tally_codec *codec, bool has_residual);
 
 /* Whether the codec only converts to a 16-bit type, and to which. */
 bool device_messages_are_halves(const tally_codec *codec, device_type *type);

@@ -111,7 +111,7 @@ static void copy_bits(tally_bit_reader *from, size_t bits, tally_packer *to)
 
 static size_t section_chunks(const device_messages *m)
 {
-    return section_values(options_of(m)) / m->chunk;
+    return tally_divide_up(SECTION_VALUES, m->chunk);
 }
 
 static size_t join_chunks(const device_messages *m, size_t i, unsigned char *message)
@@ -122,7 +122,7 @@ static size_t join_chunks(const device_messages *m, size_t i, unsigned char *mes
     tally_packer to = {.to = message +
                              header_bytes(options_of(m), m->places[i].span.count)};
 
-    for (size_t first = 0; first < count; first += each) {
+    for (size_t section = 0, first = 0; first < count; section++, first += each) {
         const unsigned char *begin = to.to;
 
         for (size_t c = first; c < tally_min(first + each, count); c++) {
@@ -135,7 +135,7 @@ static size_t join_chunks(const device_messages *m, size_t i, unsigned char *mes
         const section_size size = (section_size)(to.to - begin);
 
         if (first + each < count)
-            memcpy(message + first / each * sizeof size, &size, sizeof size);
+            memcpy(message + section * sizeof size, &size, sizeof size);
     }
     return (size_t)(to.to - message);
 }
@@ -167,9 +167,9 @@ static tally_status split_chunks(const device_messages *m, size_t i,
                  each = section_chunks(m);
     tally_bit_reader from = {0};
 
-    for (size_t first = 0; first < count; first += each) {
+    for (size_t section = 0, first = 0; first < count; section++, first += each) {
         TALLY_TRY(next_section(options_of(m), m->places[i].span.count, message, size,
-                               first / each, &from));
+                               section, &from));
         for (size_t c = first; c < tally_min(first + each, count); c++)
             TALLY_TRY(split_off(m, &chunks[c], &from, bytes));
         TALLY_TRY(check_section_end(&from));

@@ -4,10 +4,12 @@
 #include "kernels/vector/descent.h"
 
 /* For this thread's coordinates of a span. */
-// NOLINTNEXTLINE(bugprone-macro-parentheses): it declares i
+// NOLINTBEGIN(bugprone-macro-parentheses): it declares i
 #define EACH_IN_SPAN(i, span)                                                          \
     for (size_t i = (span).first + THREAD; i < (span).first + (span).count;            \
          i += THREADS)
+
+// NOLINTEND(bugprone-macro-parentheses)
 
 INLINE void combine_span(const combine_arguments *a, tally_span span)
 {

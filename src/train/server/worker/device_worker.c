@@ -25,8 +25,8 @@ static tally_status copy_span(const device_worker *on, device_direction directio
 static bool has_kernels(const worker *w)
 {
     return w->coding.coded && !w->learner.rule->ops->propose &&
-           device_messages_support(&w->coding.up) &&
-           device_messages_support(&w->coding.down);
+           device_messages_support(&w->coding.up, w->memory) &&
+           device_messages_support(&w->coding.down, false);
 }
 
 static tally_status open_messages(device_worker *on)
