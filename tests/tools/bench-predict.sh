@@ -121,10 +121,11 @@ assert "predicted" in rows["nccl"]["method"] and said["gpu"] == {"pcie_gb_per_s"
 real = round(rows["nccl"]["payload_per_host"] / 100e6)
 vector = 100e6 * real
 copy, on_host, on_gpu = vector / 5e9, 2 * vector / 10e9, 2 * vector / 1000e9
-# PCIe is slower than this link.  A round of DiLoCo also waits for both copies, and for four passes on the host.
+# PCIe is slower than this link.  A round of DiLoCo also takes four passes on the GPU.
 expect(rows["nccl"]["step_ms"], copy)
 expect(rows["allreduce"]["step_ms"], copy)
-expect(rows["diloco"]["step_ms"], (3 * copy + 4 * on_host) / 30)
+expect(rows["diloco"]["step_ms"], (copy + 4 * on_gpu) / 30)
+assert "sharded" in rows["async"]["method"] and "local" not in rows["async"]["method"], rows["async"]
 
 said, rows = predict("--pcie 5 --link 1gbit,1us --all")
 assert "pdadmm" not in rows and not said["plans"] and said["gpu"]["pcie_gb_per_s"] == 5, said

@@ -239,7 +239,7 @@ static void find_owners(const char *command, const char *name, char *text,
                               "finish plots same-recipe trials vary csv"},
         {"tally bench scaling", "baseline rounds html plots same-recipe trials vary csv"},
         {"tally bench predict", "parameters plots html all net products matmul memory scaling factors "
-                                "bare failures restart save csv"},
+                                "bare failures restart save csv pcie gpu-memory"},
         {"tally bench exchange", "sizes update percentiles factor repeats csv"},
         {"tally bench collective", "op sizes factor repeats csv"},
         {"tally bench kernel", "only seconds csv"},

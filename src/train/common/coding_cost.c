@@ -81,13 +81,11 @@ double cost_of_coding(const cost_job *job, const exchange_cost *all, int round_p
                kernel_seconds(job, of_peers) +
                receiving_seconds(job, all->transfer.bytes);
     }
-    /* The copies of a plain all-reduce overlap the network. */
-    const bool waits_for_copies =
-        round_passes ||
-        !tally_spec_provides(&tally_exchange_family, o->exchange, "exact_mean");
-
-    return alone + of_peers +
-           (waits_for_copies && !job->is_timed_by_program ? 2 * job->gpu.copy : 0);
+    if (job->is_timed_by_program) return alone + of_peers;
+    /* The copies of a plain all-reduce overlap the network, and its rounds have kernels. */
+    if (tally_spec_provides(&tally_exchange_family, o->exchange, "exact_mean"))
+        return kernel_seconds(job, alone) + of_peers;
+    return alone + of_peers + 2 * job->gpu.copy;
 }
 
 double cost_of_push_coding(const cost_job *job, double bytes)

@@ -63,12 +63,15 @@ static tally_status exchange_on_links(const cost_job *job, size_t parts,
 
     TALLY_TRY(exchange_cost_of(job->options->zero ? direct : spec, &x, cost));
     if (!cost_has_gpu(job)) return TALLY_OK;
-    /* The pieces cross PCIe while others are on the network, in both directions at once. */
     const double share =
         cost->transfer.bytes / (double)(job->sizes.weights * sizeof(tally_real));
+    const double copy = job->gpu.copy * fmin(share, 1 / (double)parts);
 
+    /* The buckets cross PCIe in both directions while others are on the network, except the first and the last.  The
+     * host sums half of what it receives. */
     cost->transfer.seconds =
-        fmax(cost->transfer.seconds, job->gpu.copy * fmin(share, 1 / (double)parts));
+        fmax(fmax(cost->transfer.seconds, copy), job->pass * share / 2) +
+        2 * copy / (double)buckets;
     return TALLY_OK;
 }
 

@@ -94,6 +94,7 @@ void strategies_job_use_gpus(strategies_job *j)
     static const char *const of_programs[STRATEGIES_MAX] = {
         "allreduce", "vote", "powersgd", "diloco", "sparseloco", "async"};
 
+    j->has_gpus = true;
     if (!tally_settings_winner(&j->request, "strategy"))
         memcpy(j->names, of_programs, sizeof of_programs);
 }
@@ -124,6 +125,17 @@ uint64_t strategies_job_samples(const strategies_job *j, const settings *request
                : batch * tally_max(STRATEGIES_STEPS, o->steps);
 }
 
+/* A program has a server on each rank, and no local steps between its pushes. */
+static tally_status serve_like_a_program(settings *request)
+{
+    if (!tally_settings_given(request, "trainer") &&
+        !tally_settings_winner(request, "trainer.servers"))
+        TALLY_TRY(tally_settings_set(request, "trainer.servers", "all"));
+    return tally_settings_given(request, "consistency")
+               ? TALLY_OK
+               : tally_settings_set(request, "consistency", "lookahead");
+}
+
 tally_status strategies_job_request(const strategies_job *j, const char *name,
                                     int ranks, settings *request)
 {
@@ -136,6 +148,8 @@ tally_status strategies_job_request(const strategies_job *j, const char *name,
         takes_all_samples(strategy->trainer) ? suits_full_batch : NULL));
     if (!tally_settings_given(request, "strategy"))
         TALLY_TRY(tally_settings_set(request, "strategy", name));
+    if (j->has_gpus && tally_provides(&strategy->about, NULL, "fitted_server"))
+        TALLY_TRY(serve_like_a_program(request));
     TALLY_TRY(plan_resolve(request));
     const uint64_t samples = strategies_job_samples(j, request, ranks);
 

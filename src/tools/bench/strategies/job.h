@@ -17,7 +17,7 @@ enum {
 
 typedef struct strategies_job {
     const char *parameter_text, *compute_text; /* as given, or NULL */
-    bool bare;
+    bool bare, has_gpus;
     /* The other fields are set by strategies_job_read. */
     uint64_t parameters; /* 0: the options name the model */
     double compute;      /* seconds of a step on one rank; NAN: not given */
