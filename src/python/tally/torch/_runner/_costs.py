@@ -46,25 +46,17 @@ def sample_shapes(shapes: Sequence[Sequence[int]], limit: int) -> list[tuple[int
     return sample
 
 
-class Costs:
-    """The seconds that work on some tensors takes on this rank.  It only reads their shapes and devices.  Local.
+class _Sample:
+    """The seconds that work on tensors of these shapes takes."""
 
-    Args:
-        alone: A communicator of only this rank.
-    """
-
-    def __init__(self, tensors: Sequence[Tensor], alone: Comm) -> None:
-        self._alone = alone
-        self._device = common_device(tensors) or torch.device("cpu")  # as a segment stages them
-        self._is_gpu = _cuda.is_gpu(self._device)
-        sample = sample_shapes([tensor.shape for tensor in tensors], _GPU_VALUES if self._is_gpu else _HOST_VALUES)
-        self._shapes = {str(i): shape for i, shape in enumerate(sample)}
-        self._sizes = [math.prod(shape) for shape in sample]
-        self._factor = sum(tensor.numel() for tensor in tensors) / sum(self._sizes)
+    def __init__(self, shapes: Sequence[Sequence[int]], device: torch.device, alone: Comm) -> None:
+        self._shapes, self._device, self._alone = {str(i): shape for i, shape in enumerate(shapes)}, device, alone
+        self._sizes = [math.prod(shape) for shape in shapes]
+        self.count = sum(self._sizes)
 
     @functools.cached_property
     def _noise(self) -> Tensor:
-        count = sum(self._sizes)
+        count = self.count
         values = torch.from_numpy(np.random.default_rng(0).standard_normal(min(count, _HOST_VALUES), np.float32))
         return values.to(self._device, REAL_DTYPE).repeat(math.ceil(count / len(values)))[:count]
 
@@ -77,25 +69,17 @@ class Costs:
             work()
             _staging.synchronize(self._device)
             times.append(time.perf_counter() - begin)
-        return min(times[_WARM_UP:]) * self._factor
+        return min(times[_WARM_UP:])
 
-    def of_gpu(self) -> tuple[float, float]:
-        """Returns those of a copy within the GPU and of a copy to the host; zeros without a GPU, or without memory on it."""
-        if self._is_gpu:
-            with contextlib.suppress(torch.cuda.OutOfMemoryError):
-                near = torch.empty_like(self._noise)
-                far = torch.empty_like(near, device="cpu", pin_memory=near.is_cuda)
-                return self._time(lambda: near.copy_(self._noise)), self._time(lambda: far.copy_(near))
-        return 0.0, 0.0
+    def time_copy(self, is_to_host: bool) -> float:
+        """A copy within the device, or to the host."""
+        noise = self._noise
+        target = torch.empty_like(noise, device="cpu", pin_memory=noise.is_cuda) if is_to_host else torch.empty_like(noise)
+        return self._time(lambda: target.copy_(noise))
 
-    def of_method(self, flags: str) -> float:
-        """Returns those of one exchange or round, which are infinite if the method cannot run here."""
-        try:
-            strategy = Strategy.of_flags(flags)
-            return self._time_round(strategy) if strategy.every else self._time_exchange(strategy)
-        except (TallyError, torch.cuda.OutOfMemoryError) as error:
-            say(f"--strategy auto leaves out {flags}: {error}")
-            return math.inf
+    def time_method(self, strategy: Strategy) -> float:
+        """One exchange or round."""
+        return self._time_round(strategy) if strategy.every else self._time_exchange(strategy)
 
     def _time_exchange(self, strategy: Strategy) -> float:
         gradients = torch.empty_like(self._noise)
@@ -111,11 +95,13 @@ class Costs:
 
     def _time_round(self, strategy: Strategy) -> float:
         weights = torch.zeros_like(self._noise)
-        flat = FlatWeights(self._shapes, self._alone, strategy.trainer_options(), self._device)
+        options = strategy.trainer_options()
+        flat = FlatWeights(self._shapes, self._alone, options, self._device)
 
         def take_round() -> None:
-            flat.weights.copy_(weights)
-            flat.step()
+            for _ in range(options["mix.every"]):  # with overlap, one step sends and the other merges
+                flat.weights.copy_(weights)
+                flat.step()
             weights.copy_(flat.weights)
 
         flat.open()
@@ -124,3 +110,42 @@ class Costs:
         finally:
             assert flat.trainer
             flat.trainer.free()
+
+
+class Costs:
+    """The seconds that work on some tensors takes on this rank.  It only reads their shapes and devices.  Local.
+
+    A GPU's launches and waits do not grow with the tensors, so a second, smaller sample separates their time.
+
+    Args:
+        alone: A communicator of only this rank.
+    """
+
+    def __init__(self, tensors: Sequence[Tensor], alone: Comm) -> None:
+        device = common_device(tensors) or torch.device("cpu")  # as a segment stages them
+        shapes = [tensor.shape for tensor in tensors]
+        self._is_gpu, self._count = _cuda.is_gpu(device), sum(tensor.numel() for tensor in tensors)
+        self._sample = _Sample(sample_shapes(shapes, _GPU_VALUES if self._is_gpu else _HOST_VALUES), device, alone)
+        needs_two = self._is_gpu and self._sample.count < self._count
+        self._smaller = _Sample(sample_shapes(shapes, max(self._sample.count // _PARTS, _PARTS)), device, alone) if needs_two else None
+
+    def _extrapolate(self, time_of: Callable[[_Sample], float]) -> float:
+        seconds, count = time_of(self._sample), self._sample.count
+        less, fewer = (time_of(self._smaller), self._smaller.count) if self._smaller else (0.0, 0)
+        return seconds + max(seconds - less, 0.0) * (self._count - count) / max(count - fewer, 1)
+
+    def of_gpu(self) -> tuple[float, float]:
+        """Returns those of a copy within the GPU and of a copy to the host; zeros without a GPU, or without memory on it."""
+        if self._is_gpu:
+            with contextlib.suppress(torch.cuda.OutOfMemoryError):
+                return self._extrapolate(lambda s: s.time_copy(False)), self._extrapolate(lambda s: s.time_copy(True))
+        return 0.0, 0.0
+
+    def of_method(self, flags: str) -> float:
+        """Returns those of one exchange or round, which are infinite if the method cannot run here."""
+        try:
+            strategy = Strategy.of_flags(flags)
+            return self._extrapolate(lambda sample: sample.time_method(strategy))
+        except (TallyError, torch.cuda.OutOfMemoryError) as error:
+            say(f"--strategy auto leaves out {flags}: {error}")
+            return math.inf
