@@ -85,9 +85,9 @@ def trained(trainer, comm, device):
     flat.open()
     for _ in STEPS:
         flat.step(0.25, flat.gradient.copy_(torch.randn(len(flat.weights), generator=generator)))
-    weights = flat.weights.to("cpu", copy=True)
+    weights, is_cuda = flat.weights.to("cpu", copy=True), flat.weights.is_cuda
     flat.finish(keeps_state=False)
-    return torch.cat([weights, flat.weights.cpu()]), flat.weights.is_cuda
+    return torch.cat([weights, flat.weights]), is_cuda
 
 
 def trainer_differences(trainer, device, alone):

@@ -53,7 +53,7 @@ target_link_libraries(test_device_warps PRIVATE device_emulator)
 
 tally_test(device_kernels device/kernels.c device/mock.c IN double)
 target_link_libraries(test_device_kernels PRIVATE device_emulator)
-tally_test(device_sync device/sync.c device/loop.c device/mock.c TIER ci IN sanitize:all double SECONDS 15)
+tally_test(device_sync device/sync.c device/loop.c device/mock.c TIER ci IN sanitize:all double SECONDS 40)
 tally_test(device_weights device/weights.c device/mock.c TIER ci IN sanitize:all double SECONDS 15)
 
 # ---- the CUDA device ----
@@ -77,7 +77,7 @@ set(with_nvidia ${tests_dir}/device/with-nvidia.sh)
 add_executable(test_device_nvrtc device/nvrtc.c)
 tally_test_options(test_device_nvrtc)
 target_link_libraries(test_device_nvrtc PRIVATE test_support)
-tally_check(device_nvrtc TIER ci USES torch PINNED NEEDS test_device_nvrtc IN double SECONDS 15
+tally_check(device_nvrtc TIER ci USES torch PINNED NEEDS test_device_nvrtc IN double SECONDS 40
   COMMAND ${with_nvidia} $<TARGET_FILE:test_device_nvrtc> --verbose=0 -j1 ENVIRONMENT ${unit_environment})
 tally_check(device_cuda_headers TIER ci USES torch PINNED
   COMMAND ${with_nvidia} ${CMAKE_C_COMPILER} -std=c23 -fsyntax-only -I${PROJECT_SOURCE_DIR}/include

@@ -246,7 +246,7 @@ def test_a_server_gives_the_weights_of_the_host():
 
 def test_weights_that_do_not_fit_stay_on_the_host():
     before = counts()
-    with mock.patch.object(Gpu, "has_room", False):
+    with mock.patch.object(Gpu, "has_room", False), unittest.TestCase().assertWarnsRegex(UserWarning, "stays on the host"):
         assert train(create(optimizer_wrapper, options=ROUNDS[0]), PLACES["GPU"]).isfinite().all()
     assert counts() == before
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import math
+import warnings
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
@@ -115,6 +116,7 @@ class FlatWeights:
 
     Attributes:
         parts: Of ``weights``, one for each shape.
+        has_room: Decided at the first start.  Later the peak of the GPU's memory includes the trainer's own.
     """
 
     def __init__(self, shapes: Mapping[str, Sequence[int]], comm: Comm, options: Mapping[str, Any],
@@ -126,6 +128,7 @@ class FlatWeights:
                                         pin_memory=device is not None and device.type == "cuda")
             self._use(self._on_host)
         self.trainer: _Trainer | None = None
+        self.has_room: bool | None = None
         self._state: bytes | None = None
 
     def _use(self, weights: torch.Tensor) -> None:
@@ -147,20 +150,28 @@ class FlatWeights:
 
     def _choose_memory(self, trainer: _Trainer) -> None:
         device = self._device
-        if (device is not None and _cuda.is_gpu(device) and LIBRARY.tally_dist_optimizer_takes_cuda(trainer.handle)
-                and _cuda.has_room(device, _GPU_BYTES_PER_WEIGHT * len(self.weights))):
+        if device is None or not _cuda.is_gpu(device) or not LIBRARY.tally_dist_optimizer_takes_cuda(trainer.handle):
+            return
+        if self.has_room is None:
+            size = _GPU_BYTES_PER_WEIGHT * len(self.weights)
+            self.has_room = _cuda.has_room(device, size)
+            if not self.has_room:
+                warnings.warn(f"{device} lacks {size / 2**30:.1f} GiB of free memory for the strategy's state, so that stays on "
+                              "the host, which is slower: a smaller batch would make room", stacklevel=2)
+        if self.has_room:
             with torch.inference_mode(False):
                 self._use(trainer.move_to(device))
 
-    def _copy_from_host(self) -> None:
-        if self.weights is not self._on_host:
-            self.weights.copy_(self._on_host)
-
-    def open(self) -> str | None:
-        """Starts from the weights of rank 0, and returns why a loaded state does not fit.  Collective."""
+    def _move_to_host(self) -> None:
         if self.weights is not self._on_host:
             with torch.inference_mode(False):
                 self._use(self._on_host.copy_(self.weights))
+        if self.trainer:
+            self.trainer.on_gpu = None
+
+    def open(self) -> str | None:
+        """Starts from the weights of rank 0, and returns why a loaded state does not fit.  Collective."""
+        self._move_to_host()
         self.trainer = _Trainer(self._shapes, self._on_host.numpy(), self._comm, self._options)
         mismatch = self._restore(self.trainer)
         self._choose_memory(self.trainer)
@@ -191,7 +202,8 @@ class FlatWeights:
         for _ in range(steps_before):
             self.step()
         self.trainer.merge()
-        self._copy_from_host()
+        if self.weights is not self._on_host:
+            self.weights.copy_(self._on_host)
 
     def common(self) -> Sequence[torch.Tensor]:
         """Returns the parts of the weights that all ranks have in common since the last round."""
@@ -201,10 +213,8 @@ class FlatWeights:
     def finish(self, keeps_state: bool) -> None:
         """Gives all ranks the final ``weights``, and closes the trainer.  Collective."""
         assert self.trainer
-        is_running = self.trainer.handle is not None and not self.trainer.failed
+        self._move_to_host()
         self._state = self.trainer.close(keeps_state)
-        if is_running:
-            self._copy_from_host()
 
     def state(self) -> torch.Tensor | None:
         """Returns the trainer's state on this rank as a tensor of bytes, if it has one."""

@@ -144,7 +144,8 @@ class Rounds(abc.ABC, Generic[W, M]):
         """Follows :meth:`_merge`."""
         self._close_trainer()
         self._restarts, self.steps = self._restarts + 1, 0
-        self.flat = self._new_flat()
+        had_room, self.flat = self.flat.has_room, self._new_flat()
+        self.flat.has_room = had_room
         self._with_weights(self.flat.open)
 
     # ---- steps ----

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 
 import torch
 
@@ -12,11 +12,23 @@ from tally.torch._runner._groups import Groups
 from tally.torch._runner._replicas import Replica
 from tally.torch._staging import offload
 
+_BATCH_VALUES = 1 << 23  # that a rank holds at a time, since its GPU may have no room for the whole model
 Values = Mapping[Replica, torch.Tensor]
 
 
 def _model_values(replica: Replica) -> torch.Tensor:
     return local_values(replica.parameter).data
+
+
+def _batches(replicas: Sequence[Replica]) -> Iterator[list[Replica]]:
+    batch: list[Replica] = []
+    count = 0
+    for replica in replicas:
+        batch.append(replica)
+        count += replica.values.numel()
+        if count >= _BATCH_VALUES or replica is replicas[-1]:
+            yield batch
+            batch, count = [], 0
 
 
 def _new_values(replica: Replica, exchanged: Values) -> torch.Tensor:
@@ -40,10 +52,11 @@ class LastCommon:
     def collect(self, replicas: Sequence[Replica], exchanged: Values, groups: Groups) -> None:
         """Follows a round.  ``exchanged`` is needed only on the other ranks.  Collective over the group."""
         self._lent, self._received = {}, {}
-        shared = {replica: _new_values(replica, exchanged) for replica in replicas if replica.owner and replica.values.numel()}
-        groups.share(list(shared.values()), [replica.owner for replica in shared])
-        if groups.position == 0:
-            self._received = {replica: offload(values) for replica, values in shared.items()}
+        for batch in _batches([replica for replica in replicas if replica.owner and replica.values.numel()]):
+            values = [_new_values(replica, exchanged) for replica in batch]
+            groups.share(values, [replica.owner for replica in batch])
+            if groups.position == 0:
+                self._received.update(zip(batch, map(offload, values)))
 
     def lend(self, replicas: Sequence[Replica], exchanged: Values) -> bool:
         """Puts them into the model, and returns whether this rank has them all."""
