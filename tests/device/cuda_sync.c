@@ -1,4 +1,4 @@
-/* cuda_sync.c — tally_sync_reduce_cuda as a program calls it, against the stand-in driver. */
+/* cuda_sync.c — the calls for GPU memory as a program makes them, against the stand-in driver. */
 
 #include "tally/tally.h"
 
@@ -160,6 +160,38 @@ Test(cuda_sync, takes_memory_from_the_program)
                 "allocator failed");
     tally_sync_close(refused);
     finish(s);
+    cr_assert(c.allocated > 0 && c.released == c.allocated);
+}
+
+/* A round of one rank and one step, with plain averaging, is a step of SGD. */
+Test(cuda_sync, an_optimizer_steps_on_the_stream_with_memory_from_the_program)
+{
+    static tally_real w[LENGTH], g[LENGTH];
+    tally_dist_optimizer *o;
+    cuda_address weights;
+    cache c = {0};
+
+    start();
+    for (int i = 0; i < LENGTH; i++)
+        g[i] = (tally_real)(i % 5);
+    expect_ok(tally_dist_optimizer_new(&o));
+    expect_ok(tally_dist_optimizer_set(o, "mix", "outer:every=1"));
+    expect_ok(tally_dist_optimizer_add(o, "w", TALLY_WEIGHT, 1, &(size_t){LENGTH}));
+    expect_ok(tally_dist_optimizer_open(o, ranks, w));
+    tally_dist_optimizer_allocator(o, take_from_cache, return_to_cache, &c);
+    cr_assert(cuMemAlloc_v2(&weights, BYTES) == CUDA_OK);
+    cr_assert(cuMemcpyHtoDAsync_v2(weights, w, BYTES, stream) == CUDA_OK);
+    cr_assert(cuMemcpyHtoDAsync_v2(gradient, g, BYTES, stream) == CUDA_OK);
+    for (int step = 0; step < 100;
+         step++) /* the last one compares the ranks' weights */
+        expect_ok(tally_dist_optimizer_step_cuda(o, 0.5, tensors[0],
+                                                 (void *)(uintptr_t)weights, stream));
+    cr_assert(cuMemcpyDtoH_v2(w, weights, BYTES) == CUDA_OK);
+    for (int i = 0; i < LENGTH; i++)
+        cr_assert(w[i] == -50 * g[i], "weight %d", i);
+    tally_dist_optimizer_close(o);
+    cr_assert(cuMemFree_v2(weights) == CUDA_OK);
+    finish(NULL);
     cr_assert(c.allocated > 0 && c.released == c.allocated);
 }
 

@@ -228,6 +228,21 @@ static tally_status step(tally_dist_optimizer *o, tally_real *w)
     return TALLY_OK;
 }
 
+static bool suits_gpu(const tally_dist_optimizer *)
+{
+    return true;
+}
+
+static tally_status open_on_gpu(tally_dist_optimizer *o)
+{
+    return device_worker_open(&o->gpu.worker, o->gpu.device);
+}
+
+static tally_status place_on_gpu(tally_dist_optimizer *o)
+{
+    return device_worker_place(&o->gpu.worker);
+}
+
 /* Also after a failure, w has weights again. */
 static tally_status step_on_gpu(tally_dist_optimizer *o, tally_real *w)
 {
@@ -289,4 +304,5 @@ static tally_status finish(tally_dist_optimizer *o, tally_real *w)
     return job_counters_log_ranks(&counters, counters.step, &o->run.result);
 }
 
-const dist_driver dist_asynchronous = {open, step, finish, step_on_gpu};
+const dist_driver dist_asynchronous = {open,        step,         finish,     suits_gpu,
+                                       open_on_gpu, place_on_gpu, step_on_gpu};

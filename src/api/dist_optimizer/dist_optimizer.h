@@ -25,8 +25,12 @@ typedef struct dist_driver {
     tally_status (*step)(tally_dist_optimizer *o, tally_real *w);
     /* o->arrivals has been started with this rank's step count. */
     tally_status (*finish)(tally_dist_optimizer *o, tally_real *w);
-    tally_status (*step_on_gpu)(tally_dist_optimizer *o,
-                                tally_real *w); /* once the state is there */
+
+    /* For weights on a GPU.  The step follows once the state is there. */
+    bool (*suits_gpu)(const tally_dist_optimizer *o);
+    tally_status (*open_on_gpu)(tally_dist_optimizer *o);
+    tally_status (*place_on_gpu)(tally_dist_optimizer *o);
+    tally_status (*step_on_gpu)(tally_dist_optimizer *o, tally_real *w);
 } dist_driver;
 
 extern const dist_driver dist_synchronous, dist_asynchronous;

@@ -16,8 +16,7 @@ void tally_dist_optimizer_allocator(tally_dist_optimizer *o,
 
 bool tally_dist_optimizer_takes_cuda(const tally_dist_optimizer *o)
 {
-    return o->driver == &dist_asynchronous ||
-           (o->driver && device_rounds_suit(&o->run.mix));
+    return o->driver && o->driver->suits_gpu(o);
 }
 
 tally_status dist_use_device(tally_dist_optimizer *o, device *d)
@@ -72,16 +71,13 @@ tally_status dist_gpu_leave(tally_dist_optimizer *o, tally_status status)
 static tally_status place(tally_dist_optimizer *o)
 {
     dist_gpu *gpu = &o->gpu;
-    const bool serves = o->driver == &dist_asynchronous;
 
     if (!gpu->arena.device) {
         gpu->arena.device = gpu->device;
         TALLY_TRY(device_mirror_open(&gpu->flag, &gpu->arena, 1));
-        TALLY_TRY(serves ? device_worker_open(&gpu->worker, gpu->device)
-                         : device_rounds_open(&gpu->rounds, &o->run.mix, gpu->device));
+        TALLY_TRY(o->driver->open_on_gpu(o));
     }
-    return serves ? device_worker_place(&gpu->worker)
-                  : device_rounds_place(&gpu->rounds);
+    return o->driver->place_on_gpu(o);
 }
 
 tally_status dist_step_on_gpu(tally_dist_optimizer *o, tally_real *w, void *stream)

@@ -115,6 +115,21 @@ static tally_status step(tally_dist_optimizer *o, tally_real *w)
     return is_check_due(o) || o->finishing ? check_weights(o, w) : TALLY_OK;
 }
 
+static bool suits_gpu(const tally_dist_optimizer *o)
+{
+    return device_rounds_suit(&o->run.mix);
+}
+
+static tally_status open_on_gpu(tally_dist_optimizer *o)
+{
+    return device_rounds_open(&o->gpu.rounds, &o->run.mix, o->gpu.device);
+}
+
+static tally_status place_on_gpu(tally_dist_optimizer *o)
+{
+    return device_rounds_place(&o->gpu.rounds);
+}
+
 static tally_status copy_vector(tally_dist_optimizer *o, device_direction direction,
                                 tally_real *to, const tally_real *from)
 {
@@ -253,4 +268,5 @@ static tally_status finish(tally_dist_optimizer *o, tally_real *w)
     return step(o, w);
 }
 
-const dist_driver dist_synchronous = {open, step, finish, step_on_gpu};
+const dist_driver dist_synchronous = {open,        step,         finish,     suits_gpu,
+                                      open_on_gpu, place_on_gpu, step_on_gpu};

@@ -3,7 +3,7 @@
 #ifndef TALLY_PARALLEL_DEVICE_CODER_H
 #define TALLY_PARALLEL_DEVICE_CODER_H
 
-#include "base/option_value.h"
+#include "base/spec/option_value.h"
 #include "parallel/device/messages.h"
 
 #include <string.h>

@@ -2,8 +2,6 @@
 
 #include "parallel/device/device_exchange.h"
 
-#include "parallel/buckets/zero_mask.h"
-
 #include <stdlib.h>
 #include <string.h>
 
@@ -50,22 +48,6 @@ tally_status device_exchange_open(device_exchange *e)
     if (gradient->zeros && e->method->has_kernels)
         TALLY_TRY(device_nonzeros_open(&e->nonzeros, &e->arena, gradient->zeros));
     return e->method->open(e);
-}
-
-tally_status device_exchange_open_vector(device_exchange *e)
-{
-    const size_t length = layout_of(e)->length;
-
-    if (e->vector_table.here) return TALLY_OK;
-    if (!e->vector)
-        TALLY_TRY(device_arena_allocate(
-            &e->arena, DEVICE_MEMORY, length * sizeof *e->vector, (void *)&e->vector));
-    TALLY_TRY(device_mirror_open(&e->vector_table, &e->arena, sizeof(device_tensor)));
-    *(device_tensor *)e->vector_table.here = (device_tensor){
-        {0, length},
-        e->vector, NULL, 1, DEVICE_REAL
-    };
-    return device_mirror_upload(&e->vector_table, 0, sizeof(device_tensor));
 }
 
 void device_exchange_close(device_exchange *e)
@@ -164,17 +146,6 @@ tally_status device_exchange_finish(device_exchange *e)
     TALLY_TRY(device_exchange_send(e, 0));
     TALLY_TRY(device_nonzeros_fetch(&e->nonzeros));
     return e->method->finish(e);
-}
-
-tally_status device_exchange_agree_on_zeros(device_exchange *e)
-{
-    zero_mask *z = e->gradient->zeros;
-
-    if (!z) return TALLY_OK;
-    TALLY_TRY(zero_mask_agree(z));
-    if (!z->has_frozen) return TALLY_OK;
-    e->result.mask = e->nonzeros.bits;
-    return device_nonzeros_place_mask(&e->nonzeros);
 }
 
 static tally_status upload_table(device_exchange *e, const device_tensor *tensors)

@@ -128,7 +128,7 @@ tally_status device_exchange_finish_into(device_exchange *e,
 /* Gives a result of numbers its `values`, for which it may allocate a flat vector. */
 tally_status device_exchange_expand(device_exchange *e);
 
-/* ---- for the methods ---- */
+/* ---- for the methods: method.c ---- */
 
 /* The coordinates of the buckets [first, e->gradient->unsent). */
 static inline tally_span device_exchange_unsent(const device_exchange *e, size_t first)

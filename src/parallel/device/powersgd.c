@@ -6,7 +6,6 @@
 #include "parallel/exchange/powersgd.h"
 
 #include "parallel/device/device_exchange.h"
-#include "parallel/exchange/exchange.h"
 
 enum { ERROR_SLOT = 0 };
 
@@ -22,7 +21,7 @@ static device_factors *factors_of(const device_exchange *e)
 
 static bool suits(const device_exchange *e)
 {
-    return e->gradient->exchange->ops == &tally_exchange_powersgd;
+    return exchange_is_powersgd(e->gradient->exchange);
 }
 
 static tally_status open(device_exchange *e)

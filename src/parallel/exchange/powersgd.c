@@ -312,11 +312,16 @@ static void close(tally_exchange *x)
     free(f);
 }
 
+bool exchange_is_powersgd(const tally_exchange *x)
+{
+    return x->ops && x->ops->open == open;
+}
+
 const char *powersgd_warning(const tally_exchange *x)
 {
     size_t p, q;
 
-    if (!x->ops || x->ops->open != open) return NULL;
+    if (!exchange_is_powersgd(x)) return NULL;
     tally_powersgd_lengths(x->layout, 1, &p, &q);
     return q ? NULL
              : "exchange powersgd compresses only matrices, and sends these tensors in "

@@ -7,6 +7,8 @@
 
 #include "parallel/device/factors.h"
 
+bool exchange_is_powersgd(const tally_exchange *x);
+
 /* A message if x is PowerSGD and its layout has no matrix to compress, else NULL. */
 const char *powersgd_warning(const tally_exchange *x);
 

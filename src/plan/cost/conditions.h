@@ -3,8 +3,6 @@
 #ifndef TALLY_PLAN_COST_CONDITIONS_H
 #define TALLY_PLAN_COST_CONDITIONS_H
 
-#include "tally/dist_optimizer.h"
-
 #include "plan/cost/choice.h"
 #include "plan/cost/methods.h"
 #include "plan/cost/rates.h"
@@ -24,7 +22,7 @@ typedef struct auto_timings {
 
 /* What a program measures itself; see tally_dist_optimizer_costs.  Zero: nothing. */
 typedef struct program_costs {
-    tally_method_timer *timer;
+    double (*timer)(void *context, const char *flags);
     void *context;
     cost_gpu gpu;
 } program_costs;

@@ -203,6 +203,14 @@ static void describe_core(const bench_given *given, const tally_config *o,
     if (isnan(p->core.memory)) p->core.memory = typical.memory;
 }
 
+static cost_gpu gpu_cost_of(const bench_gpu *gpu, size_t weights)
+{
+    if (!(gpu->pcie > 0)) return (cost_gpu){0};
+    return rates_of_gpu(
+        rates_pass_seconds(&(rank_rates){.memory = gpu->memory}, weights),
+        (double)(weights * sizeof(tally_real)) / gpu->pcie);
+}
+
 static tally_status look_at(planner *m, tally_run *run)
 {
     bench_plan *p = m->plan;
@@ -213,7 +221,7 @@ static tally_status look_at(planner *m, tally_run *run)
     p->job = (cost_job){.sizes = run_cost_sizes(run, (size_t)m->given->factors),
                         .net = run->f,
                         .samples = (size_t)run->sampler.train_count};
-    p->job.gpu = bench_gpu_cost(&m->given->gpu, p->job.sizes.weights);
+    p->job.gpu = gpu_cost_of(&m->given->gpu, p->job.sizes.weights);
     run_describe_statistics(run, &p->job);
     p->facts = &run_internals_of(run)->facts;
     p->is_compute_given = !isnan(m->given->compute);

@@ -37,9 +37,6 @@ static inline const char *bench_compute_basis(const bench_plan *p)
     return p->is_compute_given ? "given" : p->is_estimated ? "estimated" : "measured";
 }
 
-/* gpu.c */
-cost_gpu bench_gpu_cost(const bench_gpu *gpu, size_t weights);
-
 void bench_plan_close(bench_plan *p);
 
 #endif

@@ -108,7 +108,7 @@ bench_step bench_plain_step(const bench_plan *p, const bench_cluster *c, int ran
 
 #define BENCH_NCCL "nccl"
 
-/* gpu.c: a step of PyTorch's DDP with NCCL's ring all-reduce. */
+/* A step of PyTorch's DDP with NCCL's ring all-reduce. */
 tally_status bench_step_of_nccl(const bench_plan *p, const bench_cluster *c, int ranks,
                                 bench_step *s);
 

@@ -3,7 +3,7 @@
 #include "train/other/local/device_rounds.h"
 
 #include "base/declaration.h"
-#include "base/option_value.h"
+#include "base/spec/option_value.h"
 #include "parallel/exchange/gather.h"
 #include "train/other/local/rounds.h"
 
@@ -68,7 +68,8 @@ static bool has_suitable_exchange(const tally_mix *m)
     if (x->ops->form != TALLY_NUMBERS) return false;
     if (find_vector(&x->state, "error") && !device_exchange_method(&e)->has_kernels)
         return false;
-    return !e.overlaps || gather_is_plain(x) || x->ops == &tally_exchange_allreduce;
+    return !e.overlaps || gather_is_plain(x) ||
+           tally_provides(&x->ops->about, x->options, "exact_mean");
 }
 
 bool device_rounds_suit(const tally_mix *m)

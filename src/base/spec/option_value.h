@@ -1,7 +1,7 @@
 /* option_value.h — the value of a member's option, for code that does not know its struct. */
 
-#ifndef TALLY_BASE_OPTION_VALUE_H
-#define TALLY_BASE_OPTION_VALUE_H
+#ifndef TALLY_BASE_SPEC_OPTION_VALUE_H
+#define TALLY_BASE_SPEC_OPTION_VALUE_H
 
 #include "base/option.h"
 #include "base/text.h"
