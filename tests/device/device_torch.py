@@ -257,12 +257,12 @@ def test_a_step_with_weights_copies_only_its_messages():
              (optimizer_wrapper, {"strategy": "async"}, 8), (optimizer_wrapper, {"strategy": "async", "compression": EIGHT_BITS}, 2)]
     for interface, options, messages in cases:
         parts = create(interface, lambda: Dense(512), options)
-        train(parts, PLACES["GPU"], range(6))
+        train(parts, PLACES["GPU"], range(5))  # no round is then in flight, whose messages may arrive at any time
         before, _ = counts()
         with mock.patch.object(_flat._Trainer, "writable_weights", side_effect=AssertionError(options)):
-            weights = train(parts, PLACES["GPU"], range(6, 12))
+            weights = train(parts, PLACES["GPU"], range(5, 11))
         copied = (counts()[0] - before) / 6 / len(weights)
-        assert 0.5 * messages <= copied <= 1.2 * messages, f"{options} copies {copied} bytes per weight"
+        assert 0.9 * messages <= copied <= 1.2 * messages, f"{options} copies {copied} bytes per weight"
     create(optimizer_wrapper)
 
 
